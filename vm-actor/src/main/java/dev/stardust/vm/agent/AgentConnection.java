@@ -10,26 +10,26 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The connection to a guest's agent: one thread reads frames and hands them to their streams, one writes. The guest is not
- * trusted: whatever breaks the protocol ends the connection, and nothing else.
+ * The host's connection to a guest agent, which multiplexes streams. One thread reads and dispatches frames, and one
+ * writes. The guest is untrusted: a protocol violation closes the connection and has no other effect.
  */
 final class AgentConnection implements AutoCloseable {
-    /** What may be under way on a stream, each way, before the receiver has given some of it back. */
+    /** The flow control window: the unacknowledged bytes allowed per stream and direction. */
     static final int WINDOW_BYTES = 256 << 10;
 
-    /** The same of a command, if the agent knows of it. */
+    /** The larger window for commands, if the agent supports it. */
     static final int WIDE_WINDOW_BYTES = 1 << 20;
 
     private static final int MAX_STREAMS = 256;
     private static final int MAX_QUEUED_BYTES = 2 * MAX_STREAMS * WIDE_WINDOW_BYTES;
     private static final int STACK_BYTES = 256 << 10;
 
-    /** One end of what was opened. Called on the reading thread alone. */
+    /** The host's end of a stream. Called only on the reader thread. */
     interface Stream {
         /** Takes a frame. @throws IOException when the guest breaks the protocol */
         void frame(AgentFrame frame) throws IOException;
 
-        /** The connection is over. Nothing else is called afterwards. */
+        /** The connection has closed. This is the last call. */
         void lost(AgentException why);
     }
 
@@ -52,11 +52,11 @@ final class AgentConnection implements AutoCloseable {
         daemon(this::writeAll, name + "-out").start();
     }
 
-    /** Opens a stream by sending that, and hands its frames on from then; returns its number. */
+    /** Opens a stream by sending its first frame, and returns the stream number. */
     synchronized int open(Stream stream, int type, byte[] payload) throws AgentException {
         requireOpen();
         if (streams.size() == MAX_STREAMS) {
-            throw new AgentException("the guest's agent is asked for " + MAX_STREAMS + " things already");
+            throw new AgentException("too many concurrent requests to the guest agent: the limit is " + MAX_STREAMS);
         }
         do {
             lastStream++;
@@ -66,21 +66,21 @@ final class AgentConnection implements AutoCloseable {
         return lastStream;
     }
 
-    /** Greets on stream 0. */
+    /** Sends the handshake on stream 0. */
     synchronized void greet(Stream stream, byte[] payload) throws AgentException {
         requireOpen();
         streams.put(0, stream);
         enqueue(new AgentFrame(AgentFrame.HELLO, 0, payload));
     }
 
-    /** Sends, unless the connection or the stream is over. */
+    /** Sends a frame, unless the connection or the stream has closed. */
     synchronized void send(int type, int stream, byte[] payload) {
         if (over == null && streams.containsKey(stream)) {
             enqueue(new AgentFrame(type, stream, payload));
         }
     }
 
-    /** What comes for that stream is of no interest any more. */
+    /** Discards all further frames of that stream. */
     synchronized void forget(int stream) {
         streams.remove(stream);
     }
@@ -94,7 +94,7 @@ final class AgentConnection implements AutoCloseable {
     private void enqueue(AgentFrame frame) {
         byte[] bytes = frame.encode();
         if (queuedBytes + bytes.length > MAX_QUEUED_BYTES) {
-            end("the guest's agent does not read");
+            end("the guest agent has stopped reading its requests");
             return;
         }
         queue.add(bytes);
@@ -103,7 +103,7 @@ final class AgentConnection implements AutoCloseable {
     }
 
     private void readAll() {
-        String why = "the guest's agent is gone";
+        String why = "the guest agent disconnected";
         try {
             AgentFrame.Reader reader = new AgentFrame.Reader(channel);
             for (AgentFrame frame = reader.read(); frame != null; frame = reader.read()) {
@@ -113,7 +113,7 @@ final class AgentConnection implements AutoCloseable {
                 }
             }
         } catch (IOException | RuntimeException e) {
-            why = "the connection to the guest's agent ended: " + (e.getMessage() == null ? e : e.getMessage());
+            why = "the connection to the guest agent failed: " + (e.getMessage() == null ? e : e.getMessage());
         }
         end(why);
         tellLost();
@@ -135,7 +135,7 @@ final class AgentConnection implements AutoCloseable {
         ended.complete(null);
     }
 
-    /** Completes when it is over and its streams know. */
+    /** Completes when the connection has closed and its streams have been notified. */
     CompletionStage<Void> ended() {
         return ended;
     }
@@ -149,7 +149,7 @@ final class AgentConnection implements AutoCloseable {
                 }
             }
         } catch (IOException e) {
-            end("cannot write to the guest's agent: " + e.getMessage());
+            end("cannot write to the guest agent: " + e.getMessage());
         } catch (InterruptedException e) {
             end("interrupted");
         }
@@ -167,7 +167,7 @@ final class AgentConnection implements AutoCloseable {
         return frame;
     }
 
-    /** Ends it, once; the reading thread tells the streams. */
+    /** Closes the connection, once. The reader thread notifies the streams. */
     private void end(String why) {
         synchronized (this) {
             if (over != null) {
@@ -186,7 +186,7 @@ final class AgentConnection implements AutoCloseable {
 
     @Override
     public void close() {
-        end("the connection to the guest's agent was closed");
+        end("the connection to the guest agent was closed");
     }
 
     private static Thread daemon(Runnable work, String name) {

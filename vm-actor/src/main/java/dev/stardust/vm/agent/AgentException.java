@@ -2,7 +2,7 @@ package dev.stardust.vm.agent;
 
 import java.io.IOException;
 
-/** What a guest's agent refused, or that it cannot be reached. */
+/** Thrown when the guest agent rejects a request or cannot be reached. */
 public final class AgentException extends IOException {
     private static final long serialVersionUID = 1;
 
@@ -12,7 +12,7 @@ public final class AgentException extends IOException {
     /** Not allowed in the guest (Linux's EACCES). */
     public static final int NOT_ALLOWED = 13;
 
-    /** There is one already (Linux's EBUSY). */
+    /** The resource is already in use (Linux's EBUSY). */
     public static final int BUSY = 16;
 
     private final int errno;
@@ -26,12 +26,12 @@ public final class AgentException extends IOException {
         this(message, 0);
     }
 
-    /** The same, with what was asked for before its message. */
+    /** Returns a copy with {@code what} as a prefix of the message. */
     public AgentException about(String what) {
         return new AgentException(what + ": " + getMessage(), errno);
     }
 
-    /** What Linux in the guest said, 0 when it said nothing. */
+    /** Returns the guest's errno, or 0 if there is none. */
     public int errno() {
         return errno;
     }

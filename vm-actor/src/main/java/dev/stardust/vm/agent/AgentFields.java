@@ -8,7 +8,10 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The fields in a frame's payload: tag (2 bytes), length (4 bytes), bytes; little-endian. */
+/**
+ * Builds and parses the payload of a guest agent frame: a list of fields, each with a 2-byte tag, a 4-byte length and a
+ * value, little-endian.
+ */
 final class AgentFields {
     static final int VERSION = 1;
     static final int NONCE = 2;
@@ -44,9 +47,8 @@ final class AgentFields {
 
     private static final int HEADER_BYTES = 6;
 
-    /** A field. */
     record Field(int tag, byte[] bytes) {
-        /** As an unsigned number of up to eight bytes, not above what a long takes; -1 when it is none. */
+        /** Decodes an unsigned number of up to eight bytes. Returns -1 if it does not fit a long. */
         long number() {
             if (bytes.length > Long.BYTES) {
                 return -1;
@@ -58,7 +60,7 @@ final class AgentFields {
             return Math.max(n, -1);
         }
 
-        /** As text, in which nothing moves a terminal's cursor. */
+        /** Decodes text, replacing control characters so that it is safe to print. */
         String text() {
             return new String(bytes, StandardCharsets.UTF_8).replaceAll("\\p{Cntrl}", "?");
         }
@@ -80,19 +82,19 @@ final class AgentFields {
         return add(tag, AgentFrame.longNumber(number));
     }
 
-    /** @throws IllegalArgumentException when there is a zero in it, which no text in a guest can have */
+    /** @throws IllegalArgumentException if the text contains a NUL, which C strings cannot hold */
     AgentFields add(int tag, String text) {
         if (text.indexOf(0) >= 0) {
-            throw new IllegalArgumentException("a text with a zero in it");
+            throw new IllegalArgumentException("the text contains a NUL character");
         }
         return add(tag, text.getBytes(StandardCharsets.UTF_8));
     }
 
-    /** The payload. @throws IllegalArgumentException when it is more than a frame takes */
+    /** Returns the payload. @throws IllegalArgumentException if it does not fit in a frame */
     byte[] payload() {
         if (out.size() > AgentFrame.MAX_PAYLOAD_BYTES) {
             throw new IllegalArgumentException(
-                    "arguments, variables and names are longer than " + AgentFrame.MAX_PAYLOAD_BYTES + " bytes in all");
+                    "the arguments, environment variables and names together are longer than " + AgentFrame.MAX_PAYLOAD_BYTES + " bytes");
         }
         return out.toByteArray();
     }
@@ -103,12 +105,12 @@ final class AgentFields {
         List<Field> fields = new ArrayList<>();
         while (in.hasRemaining()) {
             if (in.remaining() < HEADER_BYTES) {
-                throw new IOException("a field is cut short");
+                throw new IOException("a field is truncated");
             }
             int tag = Short.toUnsignedInt(in.getShort());
             int length = in.getInt();
             if (length < 0 || length > in.remaining()) {
-                throw new IOException("a field passes the end of its frame");
+                throw new IOException("a field extends beyond the end of its frame");
             }
             byte[] bytes = new byte[length];
             in.get(bytes);
@@ -117,11 +119,11 @@ final class AgentFields {
         return fields;
     }
 
-    /** The number of the first field of a tag. @throws IOException when there is none */
+    /** Returns the first field with that tag as a number. @throws IOException if there is none */
     static long number(List<Field> fields, int tag) throws IOException {
         long n = number(fields, tag, -1);
         if (n < 0) {
-            throw new IOException("field " + tag + " is missing or no number");
+            throw new IOException("field " + tag + " is missing or is not a number");
         }
         return n;
     }

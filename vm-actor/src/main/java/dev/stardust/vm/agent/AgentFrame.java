@@ -7,18 +7,18 @@ import java.nio.ByteOrder;
 import java.nio.channels.ReadableByteChannel;
 
 /**
- * What travels between a host and the agent in a guest; docs/internals/formats-agent.md. Little-endian.
+ * A frame of the protocol between the host and the guest agent; see docs/internals/formats-agent.md. Little-endian.
  *
  * <pre>
- *   0  bytes of the payload, up to 65,536
+ *   0  payload length, up to 65,536
  *   4  type
  *   5  three zeros
  *   8  stream
  *  12  payload
  * </pre>
  *
- * @param type one of those below
- * @param stream what it belongs to, 0 for the connection
+ * @param type one of the constants below
+ * @param stream the stream number, 0 for the connection itself
  */
 record AgentFrame(int type, int stream, byte[] payload) {
     static final int HEADER_BYTES = 12;
@@ -53,7 +53,7 @@ record AgentFrame(int type, int stream, byte[] payload) {
     /** The frame as it is sent. */
     byte[] encode() {
         if (payload.length > MAX_PAYLOAD_BYTES) {
-            throw new IllegalArgumentException("a payload of " + payload.length + " bytes, more than a frame takes");
+            throw new IllegalArgumentException("a payload of " + payload.length + " bytes does not fit in a frame");
         }
         return ByteBuffer.allocate(HEADER_BYTES + payload.length)
                 .order(ByteOrder.LITTLE_ENDIAN)
@@ -67,7 +67,7 @@ record AgentFrame(int type, int stream, byte[] payload) {
     /** The payload as one unsigned number of four bytes. @throws IOException when it is none */
     long number() throws IOException {
         if (payload.length != Integer.BYTES) {
-            throw new IOException("a number of " + payload.length + " bytes");
+            throw new IOException("expected a 4-byte number, got " + payload.length + " bytes");
         }
         return Integer.toUnsignedLong(
                 ByteBuffer.wrap(payload).order(ByteOrder.LITTLE_ENDIAN).getInt());
@@ -79,7 +79,7 @@ record AgentFrame(int type, int stream, byte[] payload) {
                 ? ByteBuffer.wrap(payload).order(ByteOrder.LITTLE_ENDIAN).getLong()
                 : -1;
         if (n < 0) {
-            throw new IOException("a length of " + payload.length + " bytes, or a negative one");
+            throw new IOException("expected a non-negative 8-byte length, got a value of " + payload.length + " bytes");
         }
         return n;
     }
@@ -110,9 +110,9 @@ record AgentFrame(int type, int stream, byte[] payload) {
         }
 
         /**
-         * The next frame, or null when the stream ends.
+         * Returns the next frame, or null at the end of the stream.
          *
-         * @throws IOException when what comes is no frame; the stream is of no use any more
+         * @throws IOException if the data is not a valid frame; the stream is unusable afterwards
          */
         AgentFrame read() throws IOException {
             if (!fill(1)) {
@@ -123,7 +123,7 @@ record AgentFrame(int type, int stream, byte[] payload) {
             int type = buffer.getInt();
             int stream = buffer.getInt();
             if (length < 0 || length > MAX_PAYLOAD_BYTES || (type & ~0xff) != 0) {
-                throw new IOException("what the guest's agent sends is no frame");
+                throw new IOException("the guest agent sent an invalid frame");
             }
             need(length);
             byte[] payload = new byte[length];
@@ -133,7 +133,7 @@ record AgentFrame(int type, int stream, byte[] payload) {
 
         private void need(int bytes) throws IOException {
             if (!fill(bytes)) {
-                throw new EOFException("the guest's agent stopped inside a frame");
+                throw new EOFException("the guest agent disconnected in the middle of a frame");
             }
         }
 

@@ -4,16 +4,18 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * A file, folder or link on its way to or from a guest. Names are bytes, as Linux has them.
+ * The metadata of a file, directory or symbolic link that is copied to or from a guest. Names are raw bytes, as in
+ * Linux.
  *
- * @param path from the first entry on, which has none; whole on its way to the one that unpacks
- * @param mode with the kind, as {@code st_mode} has it; 0 if nothing is there
- * @param owner a number, or -1 for whoever unpacks; so is {@code group}
- * @param size of a file when it was looked at, which need not hold
- * @param seconds when it was changed, since 1970
- * @param again whether a folder comes behind what is in it; of a missing file, whether one may be made there
- * @param link where a symbolic link leads, or null
- * @param same the path of a file that came before and is the same one, or null; its own when others are to follow
+ * @param path relative to the first entry, whose path is empty; the full path when sent to the unpacking side
+ * @param mode type and permissions as in {@code st_mode}; 0 if the file does not exist
+ * @param owner a user id, or -1 for the unpacking user; likewise {@code group}
+ * @param size the file's size when it was listed, which may have changed since
+ * @param seconds the modification time, since 1970
+ * @param again for a directory, whether this entry repeats it after its contents; for a missing file, whether it
+ *     can be created
+ * @param link the target of a symbolic link, or null
+ * @param same for a hard link, the path of the first entry of the same file, which may be this one; otherwise null
  */
 public record ArchiveEntry(
         byte[] path,
@@ -31,12 +33,12 @@ public record ArchiveEntry(
     private static final int FILE = 0100000;
     private static final int LINK = 0120000;
 
-    /** A file of whoever unpacks it. */
+    /** Creates an entry for a regular file owned by the unpacking user. */
     public static ArchiveEntry file(byte[] path, long size, long seconds) {
         return new ArchiveEntry(path, FILE | 0644, -1, -1, size, seconds, 0, false, null, null);
     }
 
-    /** The mode with the kind of that entry, and those permissions. */
+    /** Combines a file type and permissions into a mode. */
     public static int mode(boolean folder, boolean link, int permissions) {
         return (folder ? FOLDER : link ? LINK : FILE) | permissions;
     }
@@ -57,24 +59,24 @@ public record ArchiveEntry(
         return (mode & KIND) == LINK;
     }
 
-    /** The same elsewhere. */
+    /** Returns a copy with another path. */
     public ArchiveEntry at(byte[] newPath, byte[] newSame) {
         return new ArchiveEntry(newPath, mode, owner, group, size, seconds, nanoseconds, again, link, newSame);
     }
 
-    /** The same with only these bits of its mode, of whoever unpacks it. */
+    /** Returns a copy with its permissions masked, owned by the unpacking user. */
     public ArchiveEntry withoutOwner(int permissions) {
         return new ArchiveEntry(
                 path, mode & (KIND | permissions), -1, -1, size, seconds, nanoseconds, again, link, same);
     }
 
-    /** The same with only these bits of its mode. */
+    /** Returns a copy with its permissions masked. */
     public ArchiveEntry with(int permissions) {
         return new ArchiveEntry(
                 path, mode & (KIND | permissions), owner, group, size, seconds, nanoseconds, again, link, same);
     }
 
-    /** What a record says. */
+    /** Parses an entry record. */
     public static ArchiveEntry of(ArchiveRecord record) throws IOException {
         List<AgentFields.Field> fields = AgentFields.parse(record.payload());
         byte[] path = bytes(fields, AgentFields.PATH);
@@ -99,7 +101,7 @@ public record ArchiveEntry(
                 .orElse(null);
     }
 
-    /** As a record. */
+    /** Encodes this entry as a record. */
     public ArchiveRecord toRecord() {
         AgentFields fields = new AgentFields()
                 .add(AgentFields.PATH, path)

@@ -7,26 +7,27 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * A piece of what the agent packs and unpacks as a command in a guest: docs/internals/formats-agent.md.
+ * A record of the archive stream that the guest agent packs and unpacks to copy files; see
+ * docs/internals/formats-agent.md.
  *
- * @param type one of those below; others are of newer agents
+ * @param type one of the constants below; newer agents may send others
  */
 public record ArchiveRecord(int type, byte[] payload) {
-    /** A file, folder or link: {@link ArchiveEntry}. */
+    /** A file, directory or link: {@link ArchiveEntry}. */
     public static final int ENTRY = 1;
 
-    /** Bytes of the file that was told last. */
+    /** Data of the most recent entry. */
     public static final int DATA = 2;
 
-    /** So many zeros of it. */
+    /** A run of zeros in the most recent entry. */
     public static final int HOLE = 3;
 
-    /** All has come. */
+    /** The end of the archive. */
     public static final int END = 4;
 
     private static final byte[] NOTHING = {};
 
-    /** The last one. */
+    /** Returns the final record. */
     public static ArchiveRecord end() {
         return new ArchiveRecord(END, NOTHING);
     }
@@ -36,12 +37,12 @@ public record ArchiveRecord(int type, byte[] payload) {
         return new AgentFrame(type, 0, payload).longNumber();
     }
 
-    /** As it is written. */
+    /** Returns the wire form. */
     public byte[] encode() {
         return new AgentFrame(type, 0, payload).encode();
     }
 
-    /** The next one; null if nothing more comes. @throws IOException also when it is cut short */
+    /** Reads the next record, or returns null at the end of the stream. @throws IOException if it is truncated */
     public static ArchiveRecord read(InputStream in) throws IOException {
         byte[] header = in.readNBytes(AgentFrame.HEADER_BYTES);
         if (header.length == 0) {
@@ -50,11 +51,11 @@ public record ArchiveRecord(int type, byte[] payload) {
         ByteBuffer fields = ByteBuffer.wrap(header).order(ByteOrder.LITTLE_ENDIAN);
         int length = header.length < AgentFrame.HEADER_BYTES ? 0 : fields.getInt();
         if (length < 0 || length > AgentFrame.MAX_PAYLOAD_BYTES) {
-            throw new IOException("what came is no record of an archive");
+            throw new IOException("received an invalid archive record");
         }
         byte[] payload = in.readNBytes(length);
         if (header.length < AgentFrame.HEADER_BYTES || payload.length < length) {
-            throw new EOFException("a record of an archive is cut short");
+            throw new EOFException("an archive record is truncated");
         }
         return new ArchiveRecord(fields.get(), payload);
     }

@@ -8,7 +8,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** A command that runs in a guest, or a host that is attached to the guest's workload. Thread safe. */
+/**
+ * The host's handle on a command that runs in a guest, or on an attachment to the guest's main command. Thread-safe.
+ */
 public final class Execution implements AgentConnection.Stream {
     private final AgentConnection connection;
     private final OutputListener listener;
@@ -24,7 +26,7 @@ public final class Execution implements AgentConnection.Stream {
     private int notConsumed;
     private long pid;
 
-    /** What is to be written and what of it was sent. */
+    /** Pending input and how much of it has been sent. */
     private static final class Input {
         private final byte[] bytes;
         private final CompletableFuture<Void> sent = new CompletableFuture<>();
@@ -70,19 +72,19 @@ public final class Execution implements AgentConnection.Stream {
         return execution.started;
     }
 
-    /** Its process in the guest. */
+    /** Returns the command's pid in the guest. */
     public synchronized long pid() {
         return pid;
     }
 
-    /** How it ended, once all that it wrote was handed on; fails when the connection is lost before. */
+    /** Completes with the exit status after all output has been delivered. Fails if the connection is lost first. */
     public CompletionStage<ExitStatus> exit() {
         return exit;
     }
 
     /**
-     * Writes to its input. Completes when it was sent, which may wait for the command to read; writes come in their order. Input of a
-     * command that reads no more is dropped.
+     * Writes to standard input, in order. Completes when the data has been sent, which may wait for the command to
+     * read. Input for a command that no longer reads is dropped.
      */
     public CompletionStage<Void> write(byte[] bytes) {
         Input input = new Input(bytes.clone());
@@ -97,30 +99,30 @@ public final class Execution implements AgentConnection.Stream {
         return input.sent;
     }
 
-    /** Ends its input, behind all that was written. */
+    /** Closes standard input after all pending writes. */
     public void endInput() {
         write(new byte[0]).thenRun(() -> connection.send(AgentFrame.END, stream(), new byte[0]));
     }
 
-    /** Sends a signal to it and to what it started. */
+    /** Sends a signal to the command and its children. */
     public void signal(int number) {
         if (number < 1 || number > ExitStatus.MAX_SIGNAL) {
-            throw new IllegalArgumentException("a signal is from 1 to " + ExitStatus.MAX_SIGNAL + ", not " + number);
+            throw new IllegalArgumentException("a signal must be from 1 to " + ExitStatus.MAX_SIGNAL + ", not " + number);
         }
         connection.send(AgentFrame.SIGNAL, stream(), AgentFrame.number(number));
     }
 
-    /** Its terminal has another size. */
+    /** Resizes the command's terminal. */
     public void resize(GuestCommand.TerminalSize size) {
         connection.send(AgentFrame.RESIZE, stream(), AgentFrame.number(size.packed()));
     }
 
-    /** So many bytes that were handed on are dealt with: the command may write as many more. */
+    /** Acknowledges delivered output, which allows the command to write that many more bytes. */
     public void consumed(int bytes) {
         int number;
         synchronized (this) {
             if (bytes < 0 || bytes > notConsumed) {
-                throw new IllegalArgumentException(bytes + " of " + notConsumed + " bytes");
+                throw new IllegalArgumentException("cannot acknowledge " + bytes + " bytes: " + notConsumed + " are outstanding");
             }
             notConsumed -= bytes;
             number = stream;
@@ -130,7 +132,7 @@ public final class Execution implements AgentConnection.Stream {
         }
     }
 
-    /** Kills it and what it started; the workload runs on, and only this host leaves it. */
+    /** Kills the command and its children. For an attachment to the main command, it only detaches. */
     public void kill() {
         connection.send(AgentFrame.CLOSE, stream(), new byte[0]);
         end(new AgentException(closed));
@@ -140,7 +142,7 @@ public final class Execution implements AgentConnection.Stream {
         return stream;
     }
 
-    /** Sends what waits, as far as the guest takes it. */
+    /** Sends pending input as far as the flow control window allows. */
     private void pour() {
         List<Input> done = new java.util.ArrayList<>();
         synchronized (this) {
@@ -170,7 +172,7 @@ public final class Execution implements AgentConnection.Stream {
             case AgentFrame.CREDIT -> credit(frame.number());
             case AgentFrame.EXIT -> exited(AgentFields.parse(frame.payload()));
             case AgentFrame.FAILED -> end(GuestAgent.failure(frame));
-            default -> throw new IOException("frame " + frame.type() + " is none of a command");
+            default -> throw new IOException("unexpected frame type " + frame.type() + " for a command");
         }
     }
 
@@ -179,7 +181,7 @@ public final class Execution implements AgentConnection.Stream {
         long number = AgentFields.number(fields, AgentFields.PID);
         long wider = AgentFields.number(fields, AgentFields.WINDOW, window);
         if (wider < window || wider > AgentConnection.WIDE_WINDOW_BYTES) {
-            throw new IOException("a window of " + wider + " bytes");
+            throw new IOException("invalid flow control window of " + wider + " bytes");
         }
         synchronized (this) {
             pid = number;
@@ -192,7 +194,7 @@ public final class Execution implements AgentConnection.Stream {
     private synchronized byte[] taken(byte[] bytes) throws IOException {
         notConsumed += bytes.length;
         if (notConsumed > window) {
-            throw new IOException("a command writes more than it may");
+            throw new IOException("the command's output exceeded the flow control window");
         }
         return bytes;
     }
@@ -200,7 +202,7 @@ public final class Execution implements AgentConnection.Stream {
     private void credit(long bytes) throws IOException {
         synchronized (this) {
             if (bytes > window - maySend) {
-                throw new IOException("more is taken than was sent");
+                throw new IOException("the guest agent acknowledged more bytes than were sent");
             }
             maySend += (int) bytes;
         }
@@ -220,7 +222,7 @@ public final class Execution implements AgentConnection.Stream {
         exit.completeExceptionally(why);
     }
 
-    /** Nothing more is sent or expected. */
+    /** Closes the stream and drops pending input. */
     private void over() {
         List<Input> dropped;
         synchronized (this) {

@@ -11,7 +11,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 
-/** A file that comes from a guest. All of this host's file is done by one task after the other. */
+/**
+ * Downloads one file from a guest through its agent, resuming an interrupted download. All local file I/O runs as
+ * sequential tasks.
+ */
 final class FileDownload implements AgentConnection.Stream {
     private final AgentConnection connection;
     private final String path;
@@ -23,7 +26,7 @@ final class FileDownload implements AgentConnection.Stream {
     /** Guarded by this. */
     private int stream;
 
-    // Of the tasks alone.
+    // Accessed only by the I/O tasks.
     private NativeFile file;
     private Path partial;
     private long at;
@@ -43,7 +46,7 @@ final class FileDownload implements AgentConnection.Stream {
         return download.done;
     }
 
-    /** Asks for the file from a place on. */
+    /** Requests the file, starting at that offset. */
     private void ask(long offset) throws IOException {
         at = offset;
         byte[] payload = new AgentFields()
@@ -55,7 +58,7 @@ final class FileDownload implements AgentConnection.Stream {
         }
     }
 
-    /** How much is there of an earlier try, which {@code partial} then names. */
+    /** Returns the size of an earlier partial download, and sets {@code partial} to its path. */
     private long leftOver() throws IOException {
         String begin = target.getFileName() + ".";
         try (var files = Files.newDirectoryStream(target.getParent(), file -> {
@@ -70,7 +73,7 @@ final class FileDownload implements AgentConnection.Stream {
         return 0;
     }
 
-    /** Work on this host's file. */
+    /** An operation on the local file. */
     private interface Task {
         void run() throws IOException;
     }
@@ -122,14 +125,14 @@ final class FileDownload implements AgentConnection.Stream {
                 AgentException why = GuestAgent.failure(frame);
                 task(() -> fail(why));
             }
-            default -> throw new IOException("frame " + frame.type() + " is none of a file");
+            default -> throw new IOException("unexpected frame type " + frame.type() + " for a file download");
         }
     }
 
     private void open(long claimed, long modified) throws IOException {
         Path wanted = target.resolveSibling(target.getFileName() + "." + claimed + "-" + modified + ".part");
         if (partial != null && (!partial.equals(wanted) || at > claimed)) {
-            // Of a file that was another then.
+            // The guest's file has changed since the partial download.
             Files.deleteIfExists(partial);
             partial = null;
             connection.send(AgentFrame.CLOSE, stream(), new byte[0]);
@@ -144,7 +147,7 @@ final class FileDownload implements AgentConnection.Stream {
 
     private void data(byte[] bytes) throws IOException {
         if (file == null) {
-            return; // Of a stream that was closed, on its way then.
+            return; // Data that was in flight when the previous stream was closed.
         }
         requireRoom(bytes.length);
         NativeBuffer.copy(bytes, 0, buffer.address(), bytes.length);
@@ -164,7 +167,7 @@ final class FileDownload implements AgentConnection.Stream {
 
     private void requireRoom(long length) throws IOException {
         if (length > size - at) {
-            throw new IOException("the guest sends more of " + path + " than the " + size + " bytes it told of");
+            throw new IOException("the guest sent more than the announced " + size + " bytes of " + path);
         }
     }
 

@@ -9,7 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 
-/** A file that goes to a guest. */
+/** Uploads one file to a guest through its agent, preserving holes and resuming an interrupted upload. */
 final class FileUpload implements AgentConnection.Stream {
     private static final int PIECE_BYTES = 32 << 10;
 
@@ -43,7 +43,7 @@ final class FileUpload implements AgentConnection.Stream {
 
     private void ask(String path) throws IOException {
         if (!Files.isRegularFile(source)) {
-            throw new IOException(source + (Files.exists(source) ? " is no regular file" : " does not exist"));
+            throw new IOException(source + (Files.exists(source) ? " is not a regular file" : " does not exist"));
         }
         int mode = (int) Files.getAttribute(source, "unix:mode") & 0777;
         long modifiedMs = Files.getLastModifiedTime(source).toMillis();
@@ -71,13 +71,13 @@ final class FileUpload implements AgentConnection.Stream {
                 done.complete(size());
             }
             case AgentFrame.FAILED -> fail(GuestAgent.failure(frame));
-            default -> throw new IOException("frame " + frame.type() + " is none of a file");
+            default -> throw new IOException("unexpected frame type " + frame.type() + " for a file upload");
         }
     }
 
     private synchronized void credit(long bytes) throws IOException {
         if (bytes > AgentConnection.WINDOW_BYTES - maySend) {
-            throw new IOException("more is taken than was sent");
+            throw new IOException("the guest agent acknowledged more bytes than were sent");
         }
         maySend += (int) bytes;
         notifyAll();
@@ -102,7 +102,7 @@ final class FileUpload implements AgentConnection.Stream {
     private void send(long offset) {
         try (NativeFile file = NativeFile.openRead(source)) {
             if (offset > size()) {
-                throw new IOException("the guest has " + offset + " bytes of " + source + ", which has " + size());
+                throw new IOException("cannot resume the upload: the guest has " + offset + " bytes of " + source + ", which has only " + size());
             }
             send(file, offset);
             connection.send(AgentFrame.END, stream(), new byte[0]);
@@ -136,7 +136,7 @@ final class FileUpload implements AgentConnection.Stream {
         }
     }
 
-    /** Waits until the guest takes more; how much of that it does. */
+    /** Waits for flow control credit and returns how many bytes may be sent. */
     private synchronized int mayHave(int wanted) throws InterruptedException {
         while (maySend == 0 && !done.isDone()) {
             wait();

@@ -6,7 +6,10 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/** The first words: until the agent has answered them, whatever else comes is of an earlier connection and passed over. */
+/**
+ * The handshake with a guest agent. Frames that arrive before the matching reply belong to an earlier connection and
+ * are ignored.
+ */
 final class Greeting implements AgentConnection.Stream {
     private static final int VERSION = 1;
     private static final int NONCE_BYTES = 16;

@@ -17,8 +17,9 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The agent in a guest, spoken to over one connection: docs/internals/formats-agent.md. Every call returns at once. What the guest refuses
- * fails with an {@link AgentException}; so does all that is under way when the connection is lost. The guest is not trusted.
+ * The client for the guest agent, over one connection; see docs/internals/formats-agent.md. All methods are
+ * asynchronous. A request fails with an {@link AgentException} if the agent rejects it or the connection is lost. The
+ * guest is untrusted.
  */
 public final class GuestAgent implements AutoCloseable {
     private static final int METRICS = 1;
@@ -47,10 +48,10 @@ public final class GuestAgent implements AutoCloseable {
     }
 
     /**
-     * Greets the agent at the other end of a blocking channel, which is closed with what this gives, or when it fails.
+     * Performs the handshake over a blocking channel. The channel is closed with the returned client, or on failure.
      *
-     * @param name of the VM, for names of threads
-     * @param timeoutMs how long the agent may take to answer
+     * @param name the VM's name, for thread names
+     * @param timeoutMs how long the agent may take to respond
      */
     public static CompletionStage<GuestAgent> connect(ByteChannel channel, String name, long timeoutMs) {
         AgentConnection connection = new AgentConnection(channel);
@@ -65,7 +66,7 @@ public final class GuestAgent implements AutoCloseable {
                 });
     }
 
-    /** What the agent said with a frame that tells of a failure. */
+    /** Converts a FAILED frame to an exception. */
     static AgentException failure(AgentFrame frame) throws IOException {
         List<AgentFields.Field> fields = AgentFields.parse(frame.payload());
         String text = AgentFields.text(fields, AgentFields.TEXT);
@@ -81,11 +82,12 @@ public final class GuestAgent implements AutoCloseable {
     }
 
     /**
-     * Starts the command that the guest is there for, once since it booted: another one fails with {@link AgentException#BUSY}.
-     * Its output goes to the guest's console, unless it has a terminal, and to who attaches.
+     * Starts the guest's main command. A second call during the same boot fails with {@link AgentException#BUSY}. The
+     * output goes to attached clients and, unless the command has a terminal, to the guest's console.
      *
-     * @param secrets what {@code /run/secrets/NAME} has, readable for the command's user alone; with the command at most 64 KiB in all
-     * @return its process in the guest
+     * @param secrets the contents of {@code /run/secrets/NAME}, readable only by the command's user; at most 64 KiB
+     *     including the command
+     * @return its pid in the guest
      */
     public CompletionStage<Long> startWorkload(GuestCommand command, Map<String, byte[]> secrets) {
         AgentFields fields = command.fields();
@@ -95,26 +97,26 @@ public final class GuestAgent implements AutoCloseable {
     }
 
     /**
-     * Attaches to the workload: what it wrote, as far as the guest still has it (64 KiB), and what it writes. Who is attached and does
-     * not consume holds the workload up. Any number of hosts may be; {@link Execution#kill} only detaches.
+     * Attaches to the main command and delivers its last 64 KiB of output, followed by new output. A client that does
+     * not consume output blocks the command. Several clients can attach. {@link Execution#kill} only detaches.
      */
     public CompletionStage<Execution> attach(OutputListener listener) {
         return Execution.attach(connection, listener);
     }
 
     /**
-     * Mounts a disk of the guest at a folder, which is made if it is not there. One that is mounted there already stays.
+     * Mounts a disk in the guest, creating the mount point if necessary. Does nothing if it is already mounted there.
      *
-     * @param serial what the guest knows the disk by
+     * @param serial the disk's serial number
      */
     public CompletionStage<Void> mountVolume(String serial, String path, boolean readOnly) {
         return mount(AgentFields.NAME, serial, path, readOnly);
     }
 
     /**
-     * Mounts a folder of the host at one of the guest, as {@link #mountVolume} does a disk.
+     * Mounts a host directory in the guest, like {@link #mountVolume}.
      *
-     * @param tag what the guest knows it by
+     * @param tag its virtio-fs tag
      */
     public CompletionStage<Void> mountFolder(String tag, String path, boolean readOnly) {
         return mount(AgentFields.FOLDER, tag, path, readOnly);
@@ -127,9 +129,9 @@ public final class GuestAgent implements AutoCloseable {
     }
 
     /**
-     * Makes the guest what it is to be beside its command, once since it booted.
+     * Applies the guest settings, once per boot.
      *
-     * @param folder where the command will start, made if it is not there; or null
+     * @param folder the command's working directory, which is created if missing; or null
      */
     public CompletionStage<Void> setUp(GuestSetup setup, String folder) {
         AgentFields fields = new AgentFields();
@@ -150,16 +152,16 @@ public final class GuestAgent implements AutoCloseable {
         return done(SET_UP, fields.add(AgentFields.CODE, setup.readOnly() == null ? 0 : 1));
     }
 
-    /** What became of the workload. */
+    /** Returns the state of the main command. */
     public CompletionStage<WorkloadStatus> workloadStatus() {
         return ask(WORKLOAD_STATUS, new AgentFields()).thenCompose(answer -> parsed(() -> WorkloadStatus.of(answer)));
     }
 
     /**
-     * Copies a regular file of the guest to one of this host, holes kept, whole or not at all. One that broke off goes on where it was, if
-     * the guest's file is as it was.
+     * Copies a regular file from the guest atomically, preserving holes. An interrupted copy resumes if the source is
+     * unchanged.
      *
-     * @param io where this host's file may be written
+     * @param io the executor for local file I/O
      * @return its size in bytes
      */
     public CompletionStage<Long> download(String path, Path target, Executor io) {
@@ -167,17 +169,17 @@ public final class GuestAgent implements AutoCloseable {
     }
 
     /**
-     * Copies a regular file of this host to the guest, holes kept, whole or not at all, with its permissions. One that broke off goes on
-     * where it was, if this host's file is as it was.
+     * Copies a regular file to the guest atomically, preserving holes and permissions. An interrupted copy resumes if
+     * the source is unchanged.
      *
-     * @param io where this host's file may be read, and waited for the guest
+     * @param io the executor for local file I/O and for waiting on the guest
      * @return its size in bytes
      */
     public CompletionStage<Long> upload(Path source, String path, Executor io) {
         return FileUpload.start(connection, source, path, io);
     }
 
-    /** What the guest uses, by name; names end with their unit. */
+    /** Returns the guest's resource metrics. Each name ends with its unit. */
     public CompletionStage<SortedMap<String, Long>> metrics() {
         return ask(METRICS, new AgentFields()).thenCompose(fields -> {
             SortedMap<String, Long> metrics = new TreeMap<>();
@@ -193,26 +195,26 @@ public final class GuestAgent implements AutoCloseable {
         });
     }
 
-    /** Completes when the connection is over, whoever ended it. */
+    /** Completes when either side has closed the connection. */
     public CompletionStage<Void> ended() {
         return connection.ended();
     }
 
-    /** Whether it answers. */
+    /** Checks that the agent responds. */
     public CompletionStage<Void> ping() {
         return done(PING, new AgentFields());
     }
 
-    /** Asks the guest to shut down; completes when it has begun to. */
+    /** Asks the guest to shut down. Completes when the shutdown has started. */
     public CompletionStage<Void> shutDown() {
         return done(SHUT_DOWN, new AgentFields().add(AgentFields.CODE, 0));
     }
 
     /**
-     * As the other, but first the workload alone is asked to end.
+     * Stops the main command first, and then shuts the guest down.
      *
-     * @param patienceS how long it may take
-     * @param signal what asks it
+     * @param patienceS seconds that the command may take to exit
+     * @param signal the stop signal
      */
     public CompletionStage<Void> shutDown(int patienceS, int signal) {
         return done(
@@ -223,7 +225,7 @@ public final class GuestAgent implements AutoCloseable {
                         .add(AgentFields.SIGNAL, signal));
     }
 
-    /** Asks the guest to start anew; completes when it has begun to. */
+    /** Asks the guest to reboot. Completes when the reboot has started. */
     public CompletionStage<Void> reboot() {
         return done(SHUT_DOWN, new AgentFields().add(AgentFields.CODE, 1));
     }
@@ -238,34 +240,36 @@ public final class GuestAgent implements AutoCloseable {
     }
 
     /**
-     * Lets what is in the guest's memory be written to its disks, and stops all writing to them, for a snapshot that is consistent. The guest
-     * goes on by itself after that time, at most a minute, or when the connection is lost.
+     * Flushes and freezes the guest's file systems for a consistent snapshot. The guest thaws them itself after {@code
+     * limitS} seconds, at most a minute, or when the connection is lost.
      */
     public CompletionStage<Void> freeze(int limitS) {
         return done(FREEZE, new AgentFields().add(AgentFields.SECONDS, limitS));
     }
 
-    /** Lets the guest write again; fails when it did already, so that a snapshot of meanwhile is of no use. */
+    /** Thaws the file systems. Fails if they have already thawed, in which case the snapshot may be inconsistent. */
     public CompletionStage<Void> thaw() {
         return done(THAW, new AgentFields());
     }
 
-    /** Has the guest's programs wait until they are released or its clock is set, 20 s of its running at most. */
+    /**
+     * Suspends the guest's processes until they are released or the clock is set, for at most 20 seconds of guest time.
+     */
     public CompletionStage<Void> hold() {
         return done(HOLD, new AgentFields());
     }
 
-    /** Lets them go on. */
+    /** Resumes the processes that {@link #hold} suspended. */
     public CompletionStage<Void> release() {
         return done(RELEASE, new AgentFields());
     }
 
     /**
-     * Makes a clone somebody of its own: its random numbers stirred, a new machine id and SSH host keys. Nothing happens to a
-     * guest that was given this identity last.
+     * Gives a clone its own identity: it reseeds the random number generator and replaces the machine id and SSH host
+     * keys. Repeating the call with the same identity does nothing.
      *
-     * @param identity 32 digits, 0 to 9 and a to f
-     * @param hostName its name, or null to keep it
+     * @param identity 32 lower-case hex digits
+     * @param hostName the new host name, or null to keep it
      * @param seed random bytes, at most 4096
      */
     public CompletionStage<Void> newIdentity(String identity, String hostName, byte[] seed) {
@@ -277,7 +281,7 @@ public final class GuestAgent implements AutoCloseable {
     }
 
     /**
-     * Stirs its random numbers alone.
+     * Reseeds the guest's random number generator.
      *
      * @param seed random bytes, at most 4096
      */
@@ -286,10 +290,10 @@ public final class GuestAgent implements AutoCloseable {
     }
 
     /**
-     * Gives a clone addresses of its own.
+     * Gives a clone its own network addresses.
      *
-     * @param macs hardware addresses of its Ethernet interfaces in their order
-     * @param address of the first: {@code ADDRESS/PREFIX,GATEWAY,SERVER} or {@code dhcp}
+     * @param macs the MAC addresses of its Ethernet interfaces, in order
+     * @param address for the first interface: {@code ADDRESS/PREFIX,GATEWAY,SERVER} or {@code dhcp}
      */
     public CompletionStage<Void> newNetwork(List<String> macs, String address) {
         return done(NEW_NETWORK, withMacs(new AgentFields().add(AgentFields.TEXT, address), macs));
@@ -306,7 +310,7 @@ public final class GuestAgent implements AutoCloseable {
         return fields;
     }
 
-    /** What is in an answer, or that it is none. */
+    /** Runs a response parser and turns its exception into a failed stage. */
     private static <T> CompletionStage<T> parsed(Callable<T> parser) {
         try {
             return CompletableFuture.completedFuture(parser.call());

@@ -4,14 +4,14 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A command for a guest.
+ * A command for the guest agent to run.
  *
- * @param arguments the program, looked for on the guest's PATH, and its arguments
- * @param variables its environment; PATH and HOME are added when they are missing
- * @param folder where it starts, or null for the user's home
- * @param user name or number of the user it runs as, with :GROUP behind it if need be; null for root
+ * @param arguments the program, searched on the guest's PATH, and its arguments
+ * @param variables its environment; PATH and HOME are added if missing
+ * @param folder the working directory, or null for the user's home
+ * @param user the user name or id, optionally followed by :GROUP; null for root
  * @param terminal the size of its terminal, or null for pipes
- * @param input whether something will be written to it; nothing is /dev/null
+ * @param input whether the host writes to standard input; otherwise it is /dev/null
  */
 public record GuestCommand(
         List<String> arguments,
@@ -24,27 +24,27 @@ public record GuestCommand(
         arguments = List.copyOf(arguments);
         variables = Map.copyOf(variables);
         if (arguments.isEmpty()) {
-            throw new IllegalArgumentException("a command has a program");
+            throw new IllegalArgumentException("the command is empty");
         }
     }
 
-    /** With pipes, as root, with nothing to read. */
+    /** Creates a command that runs as root, without a terminal or input. */
     public static GuestCommand of(String... arguments) {
         return new GuestCommand(List.of(arguments), Map.of(), null, null, null, false);
     }
 
-    /** As this, with something to read. */
+    /** Returns a copy with standard input open. */
     public GuestCommand withInput() {
         return new GuestCommand(arguments, variables, folder, user, terminal, true);
     }
 
-    /** Of a terminal, in characters. */
+    /** A terminal size in characters. */
     public record TerminalSize(int columns, int rows) {
         private static final int MAX = 0xffff;
 
         public TerminalSize {
             if (columns < 1 || columns > MAX || rows < 1 || rows > MAX) {
-                throw new IllegalArgumentException("a terminal has 1 to " + MAX + " columns and rows");
+                throw new IllegalArgumentException("a terminal must have 1 to " + MAX + " columns and rows");
             }
         }
 

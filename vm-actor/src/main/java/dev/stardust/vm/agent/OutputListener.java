@@ -1,13 +1,14 @@
 package dev.stardust.vm.agent;
 
 /**
- * Gets what a command writes. Called on the connection's thread, which all commands of the guest share: it must not wait. Who is done
- * with some bytes says so by {@link Execution#consumed}; a command whose bytes are not consumed stands still, and no other.
+ * Receives the output of a guest command. It is called on the connection's thread, which all of the guest's commands
+ * share, so it must not block. Acknowledge output with {@link Execution#consumed}; otherwise that command, and only
+ * that one, blocks.
  */
 public interface OutputListener {
-    /** It wrote that to its output, or its terminal. */
+    /** Receives standard output or terminal output. */
     void output(byte[] bytes);
 
-    /** It wrote that to its error output. */
+    /** Receives standard error. */
     void errors(byte[] bytes);
 }

@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/** Something the agent is asked once and answers once. */
+/** A single request to the guest agent that gets a single response. */
 final class Question implements AgentConnection.Stream {
     private final AgentConnection connection;
     private final CompletableFuture<List<AgentFields.Field>> answer = new CompletableFuture<>();
@@ -39,7 +39,7 @@ final class Question implements AgentConnection.Stream {
                 forget();
                 answer.completeExceptionally(why);
             }
-            default -> throw new IOException("frame " + frame.type() + " is no answer");
+            default -> throw new IOException("unexpected frame type " + frame.type() + " in a response");
         }
     }
 

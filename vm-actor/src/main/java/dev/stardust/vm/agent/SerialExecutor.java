@@ -3,7 +3,7 @@ package dev.stardust.vm.agent;
 import java.util.ArrayDeque;
 import java.util.concurrent.Executor;
 
-/** Runs tasks one after the other, in the order they came, on whatever thread another executor has. */
+/** Runs tasks one at a time, in submission order, on the threads of another executor. */
 final class SerialExecutor implements Executor {
     private final Executor threads;
 

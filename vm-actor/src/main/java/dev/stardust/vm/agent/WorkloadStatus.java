@@ -4,20 +4,19 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * What became of a guest's workload.
+ * The state of a guest's main command.
  *
- * @param state whether it was started, runs, or has ended
- * @param pid its process in the guest, 0 when it was never started
- * @param exit how it ended, null unless it has
+ * @param state whether it has not started, is running or has exited
+ * @param pid its pid in the guest, 0 if it never started
+ * @param exit its exit status, null until it has exited
  */
 public record WorkloadStatus(State state, long pid, ExitStatus exit) {
-    /** How far it is. */
     public enum State {
         /** None was started since the guest booted. */
         NONE,
         /** It runs. */
         RUNNING,
-        /** It has ended, and what it wrote has been taken. */
+        /** It has exited, and its output has been read. */
         EXITED
     }
 
@@ -28,7 +27,7 @@ public record WorkloadStatus(State state, long pid, ExitStatus exit) {
             case "running" -> new WorkloadStatus(State.RUNNING, AgentFields.number(fields, AgentFields.PID), null);
             case "exited" ->
                 new WorkloadStatus(State.EXITED, AgentFields.number(fields, AgentFields.PID), ExitStatus.of(fields));
-            default -> throw new IOException("a workload is " + name);
+            default -> throw new IOException("the guest agent reported an unknown workload state: " + name);
         };
     }
 }

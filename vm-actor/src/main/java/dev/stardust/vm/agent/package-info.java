@@ -1,2 +1,5 @@
-/** The host's side of the agent in a guest ({@code vm-actor/src/agent}): commands, files, and what the guest tells of itself. */
+/**
+ * The host's client for the guest agent ({@code vm-actor/src/agent}): running commands, copying files and reading guest
+ * metrics.
+ */
 package dev.stardust.vm.agent;

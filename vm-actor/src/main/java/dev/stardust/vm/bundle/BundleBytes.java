@@ -3,10 +3,13 @@ package dev.stardust.vm.bundle;
 import java.io.Closeable;
 import java.io.IOException;
 
-/** Where a bundle is read from, in any order; {@code toString} names it for people. For any thread. */
+/**
+ * Random read access to the bytes of a bundle, in a file or on a web server. {@code toString} names the source.
+ * Thread-safe.
+ */
 interface BundleBytes extends Closeable {
     long size() throws IOException;
 
-    /** All of these bytes, which lie within its size. */
+    /** Reads exactly this range, which must lie within the bundle. */
     byte[] read(long at, int length) throws IOException;
 }

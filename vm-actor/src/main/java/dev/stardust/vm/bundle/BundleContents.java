@@ -20,7 +20,10 @@ import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
 
-/** What is in a bundle: its VM, and its chunks in any order, each checked when it is read. */
+/**
+ * The contents of an opened bundle: the VM's description and random access to its chunks. Each chunk is verified when
+ * it is read.
+ */
 public final class BundleContents implements ChunkSource {
     private static final int MOST_JSON = 1 << 20;
 
@@ -37,7 +40,7 @@ public final class BundleContents implements ChunkSource {
         ByteBuffer in = ByteBuffer.wrap(contents).order(ByteOrder.LITTLE_ENDIAN);
         int json = contents.length < 4 ? -1 : in.getInt();
         if (json < 0 || json > Math.min(MOST_JSON, in.remaining()) || (in.remaining() - json) % entryBytes() != 0) {
-            throw BundleFormat.damaged(file, "the length of the configuration");
+            throw BundleFormat.damaged(file, "the configuration length");
         }
         vm = PackedVm.ofJson(new String(contents, 4, json, StandardCharsets.UTF_8), file);
         index = in.position(4 + json).slice().order(ByteOrder.LITTLE_ENDIAN);
@@ -48,7 +51,7 @@ public final class BundleContents implements ChunkSource {
         for (int i = 0; i < count; i++) {
             offsets[i + 1] = offsets[i] + storedLength(i) + (key == null ? 0 : BundleKey.TAG_BYTES);
             if (numbers.put(id(i), i) != null) {
-                throw BundleFormat.damaged(file, "an entry of the index, which is there twice,");
+                throw BundleFormat.damaged(file, "the index (duplicate entry)");
             }
         }
         if (offsets[count] != end) {
@@ -76,17 +79,17 @@ public final class BundleContents implements ChunkSource {
         return 1 + Short.toUnsignedInt(index.getShort(number * entryBytes() + 2 * ChunkId.BYTES + 2));
     }
 
-    /** Its VM. */
+    /** Returns the packed VM. */
     public PackedVm vm() {
         return vm;
     }
 
-    /** How many chunks are in it. */
+    /** Returns the number of chunks. */
     public int count() {
         return numbers.size();
     }
 
-    /** What its chunks have in all when they are not compressed. */
+    /** Returns the total uncompressed size of the chunks. */
     public long rawBytes() {
         long sum = 0;
         for (int i = 0; i < count(); i++) {
@@ -102,7 +105,7 @@ public final class BundleContents implements ChunkSource {
             throw new ChunkMissingException(id);
         }
         byte[] stored = file.read(offsets[number], (int) (offsets[number + 1] - offsets[number]));
-        // What the signature does not stand for is not unpacked.
+        // Verify the signed hash before decrypting or decompressing anything.
         boolean whole = Blake3.hash(stored).equals(storedHash(number));
         byte[] plain = !whole || key == null ? stored : key.open(number, stored);
         if (!whole || plain == null) {
@@ -116,19 +119,19 @@ public final class BundleContents implements ChunkSource {
         }
     }
 
-    /** Puts all that its VM is made of somewhere. */
+    /** Copies all of the VM's chunks to {@code sink}. */
     public void copy(ChunkSink sink, Progress progress) throws IOException {
         copy(vm, sink, progress);
     }
 
-    /** Puts what a VM is made of somewhere, which may be less than its own. */
+    /** Copies the chunks of {@code wanted}, which may be a part of the packed VM, such as its disks only. */
     public void copy(PackedVm wanted, ChunkSink sink, Progress progress) throws IOException {
         copy(needed(wanted), this, sink, progress);
     }
 
     /**
-     * The same, but what is there is not read again. Only for a bundle of which all that was read once: else its maker would have any
-     * chunk by naming it.
+     * Copies only the chunks that {@code tier} lacks. Use it only for a bundle that has been fully read once. Otherwise
+     * its author could obtain any chunk of the cluster by naming its id.
      */
     void copyMissing(PackedVm wanted, ChunkTier tier, Progress progress) throws IOException {
         Set<ChunkId> missing = new LinkedHashSet<>();
@@ -152,7 +155,7 @@ public final class BundleContents implements ChunkSource {
         sink.sync();
     }
 
-    /** Reads and checks all that its VM is made of. */
+    /** Reads and verifies all of the VM's chunks. */
     public void verify(Progress progress) throws IOException {
         copy(
                 new ChunkSink() {
@@ -182,7 +185,7 @@ public final class BundleContents implements ChunkSource {
             return needed;
         } catch (ChunkMissingException e) {
             throw new BundleException(
-                    file + " lacks a part of its VM: have it packed anew (" + e.getMessage() + ")", e);
+                    file + " is incomplete: part of its VM is missing. Create the bundle again with 'stardust pack' (" + e.getMessage() + ")", e);
         }
     }
 }

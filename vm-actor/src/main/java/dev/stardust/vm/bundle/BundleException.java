@@ -2,7 +2,7 @@ package dev.stardust.vm.bundle;
 
 import java.io.IOException;
 
-/** A bundle, or a key for it, is not what it should be; the text says what to do. */
+/** Thrown when a bundle or one of its keys is invalid. The message tells the user what to do. */
 public final class BundleException extends IOException {
     private static final long serialVersionUID = 1L;
 

@@ -14,12 +14,12 @@ import java.util.Collection;
 import java.util.Optional;
 
 /**
- * A bundle that is read. Until it is opened with {@link #contents} no more is known of it than who signed it: all sizes in it are checked
- * against the file's own before memory is taken, and a signature is right, or the file is refused.
+ * A bundle (.smolmachine file) opened for reading. Opening verifies the index and the signature, if any; {@link
+ * #contents} then gives access to the VM. The file is untrusted, so every length is checked before memory is allocated.
  */
 public final class BundleFile implements AutoCloseable {
 
-    /** Part of a process's memory that an index may have; what is made of it takes some times as much. */
+    /** The index may use at most this fraction of the heap, because its parsed form is several times larger. */
     private static final int MEMORY_PART = 32;
 
     private static final long LEAST_MEMORY = 16 << 20;
@@ -34,7 +34,7 @@ public final class BundleFile implements AutoCloseable {
         this.in = in;
         long size = in.size();
         if (size < BundleFormat.HEADER_BYTES + BundleFormat.FOOTER_BYTES) {
-            throw new BundleException(in + " is no VM that 'stardust pack' wrote: it has " + size + " bytes");
+            throw new BundleException(in + " is not a bundle created by 'stardust pack': it has only " + size + " bytes");
         }
         byte[] begin = read(0, BundleFormat.HEADER_BYTES);
         header = Header.read(begin, in);
@@ -46,8 +46,7 @@ public final class BundleFile implements AutoCloseable {
         long most = Math.max(LEAST_MEMORY, Runtime.getRuntime().maxMemory() / MEMORY_PART);
         if (footer.contentsBytes() > most) {
             throw new BundleException(
-                    in + " has an index of " + footer.contentsBytes() + " bytes, and this process takes " + most
-                            + ": pack the VM by its disks alone, or leave what it does not need out of them");
+                    in + " has an index of " + footer.contentsBytes() + " bytes, but this process can load at most " + most + ": pack the VM without its memory, or remove unneeded data from its disks");
         }
         contentsAt = size - BundleFormat.FOOTER_BYTES - footer.contentsBytes();
         contents = read(contentsAt, (int) footer.contentsBytes());
@@ -55,22 +54,21 @@ public final class BundleFile implements AutoCloseable {
             throw BundleFormat.damaged(in, "the index");
         }
         if (isSigned() && !Signer.signed(footer.signer(), footer.root(), footer.signature())) {
-            throw new BundleException("the signature of " + in + " is forged: it is not by the key " + signer()
-                    + " that it names; have the file from who made it");
+            throw new BundleException("the signature of " + in + " is invalid: it was not made by the key " + signer() + " that the bundle names. The file may be forged; get a new copy from its author");
         }
     }
 
-    /** Whether that names one on a web server. */
+    /** Whether the location is an HTTP or HTTPS URL. */
     public static boolean isOnWeb(String where) {
         return where.matches("(?is)https?://.*");
     }
 
-    /** Whether that begins like one. Looks at nothing else, and so loads no native code. */
+    /** Whether the file starts with a bundle header. Reads nothing else and loads no native code. */
     public static boolean seemsOne(Path path) {
         return header(path).isPresent();
     }
 
-    /** The same of one that takes no password. */
+    /** Whether the file starts with the header of an unencrypted bundle. */
     public static boolean seemsPlain(Path path) {
         return header(path).filter(header -> header.rounds() == 0).isPresent();
     }
@@ -83,24 +81,24 @@ public final class BundleFile implements AutoCloseable {
             byte[] begin = in.readNBytes(BundleFormat.HEADER_BYTES);
             return begin.length == BundleFormat.HEADER_BYTES ? Optional.of(Header.read(begin, path)) : Optional.empty();
         } catch (IOException e) {
-            return Optional.empty(); // Who opens it is told why.
+            return Optional.empty(); // Opening the file reports the reason.
         }
     }
 
-    /** Opens one by its path, or its address on a web server. */
+    /** Opens a bundle by path or URL. */
     public static BundleFile open(String where) throws IOException {
         return open(where, HttpAccess.ofProcess());
     }
 
-    /** The same with the given proxies and certificate authorities. Internal: not part of the supported API. */
+    /** Opens a bundle with the given proxies and certificate authorities. Internal: not part of the supported API. */
     public static BundleFile open(String where, HttpAccess access) throws IOException {
         return isOnWeb(where) ? new BundleFile(new WebBytes(where, access)) : open(Path.of(where));
     }
 
-    /** Opens one. */
+    /** Opens a local bundle. */
     public static BundleFile open(Path path) throws IOException {
         if (!Files.isRegularFile(path)) {
-            throw new BundleException(path + " is no file: name one that 'stardust pack' wrote");
+            throw new BundleException(path + " does not exist or is not a regular file: specify a bundle created by 'stardust pack'");
         }
         FileChannel in = FileChannel.open(path);
         try {
@@ -111,17 +109,17 @@ public final class BundleFile implements AutoCloseable {
         }
     }
 
-    /** Whether anybody signed it. */
+    /** Whether the bundle is signed. */
     public boolean isSigned() {
         return !ChunkId.of(footer.signer()).isZero();
     }
 
-    /** The key of who signed it, base64; null if nobody did. */
+    /** Returns the signer's public key in base64, or null if the bundle is unsigned. */
     public String signer() {
         return isSigned() ? Base64.getEncoder().encodeToString(footer.signer()) : null;
     }
 
-    /** Who of these signed it; null if none did. */
+    /** Returns the known signer that signed the bundle, or null. */
     public Signer signerOf(Collection<Signer> known) {
         return known.stream()
                 .filter(one -> one.key().equals(signer()))
@@ -129,33 +127,33 @@ public final class BundleFile implements AutoCloseable {
                 .orElse(null);
     }
 
-    /** The hash of all that is in it, hex: two files with the same one are the same. */
+    /** Returns the root hash in hex, which identifies the bundle's entire content. */
     public String root() {
         return footer.root().hex();
     }
 
-    /** Whether it takes a password. */
+    /** Whether the bundle needs a password. */
     public boolean isEncrypted() {
         return header.rounds() != 0;
     }
 
-    /** What it is opened with; whether the password is right is seen then. */
+    /** Derives the key from a password. {@link #contents} detects a wrong password. */
     public BundleKey key(char[] password) throws BundleException {
         return BundleKey.of(password, header, in);
     }
 
     /**
-     * Reads what is in it.
+     * Decrypts and parses the contents.
      *
-     * @param key null if it is not encrypted
+     * @param key null if the bundle is not encrypted
      */
     public BundleContents contents(BundleKey key) throws IOException {
         if (key == null && isEncrypted()) {
-            throw new BundleException(in + " is encrypted: give its password, by --password-file");
+            throw new BundleException(in + " is encrypted: provide its password with --password-file");
         }
         byte[] plain = isEncrypted() ? key.open(BundleKey.CONTENTS, contents) : contents;
         if (plain == null) {
-            throw new BundleException("this is not the password of " + in + ": try another");
+            throw new BundleException("wrong password for " + in);
         }
         return new BundleContents(this, plain, isEncrypted() ? key : null, contentsAt);
     }

@@ -10,12 +10,14 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.zip.CRC32C;
 
-/** The first and the last bytes of a bundle, little-endian; {@code docs/internals/formats-bundle.md} has the drawing. */
+/**
+ * Encodes and decodes the little-endian header and footer of a bundle; see {@code docs/internals/formats-bundle.md}.
+ */
 final class BundleFormat {
     static final int HEADER_BYTES = 64;
     static final int FOOTER_BYTES = 160;
 
-    /** An entry of the index: a chunk's id, the hash of it as it is stored, and the length of both, each less one. */
+    /** An index entry holds the chunk id, the hash of the stored bytes, and the raw and stored lengths minus one. */
     static final int ENTRY_BYTES = 2 * ChunkId.BYTES + 4;
 
     private static final int VERSION = 1;
@@ -34,10 +36,10 @@ final class BundleFormat {
     private BundleFormat() {}
 
     /**
-     * How a bundle begins.
+     * The header of a bundle.
      *
-     * @param rounds of the password's hash, 0 if it is not encrypted
-     * @param salt of the same
+     * @param rounds the PBKDF2 iteration count, 0 if the bundle is not encrypted
+     * @param salt the PBKDF2 salt
      */
     record Header(int rounds, byte[] salt) {
         static final int SALT_BYTES = 32;
@@ -53,11 +55,11 @@ final class BundleFormat {
 
         static Header read(byte[] bytes, Object file) throws IOException {
             if (!Arrays.equals(bytes, 0, BEGIN.length, BEGIN, 0, BEGIN.length)) {
-                throw new BundleException(file + " is no VM that 'stardust pack' wrote: name a .smolmachine file");
+                throw new BundleException(file + " is not a bundle created by 'stardust pack': specify a .smolmachine file");
             }
             ByteBuffer in = little(bytes);
             if (in.getInt(HEADER_CRC_AT) != crc(bytes, HEADER_CRC_AT)) {
-                throw damaged(file, "its header");
+                throw damaged(file, "the header");
             }
             UnsupportedVersionException.check(file, in.getInt(VERSION_AT), VERSION);
             return new Header(in.getInt(ROUNDS_AT), Arrays.copyOfRange(bytes, SALT_AT, SALT_AT + SALT_BYTES));
@@ -65,10 +67,10 @@ final class BundleFormat {
     }
 
     /**
-     * How it ends.
+     * The footer of a bundle.
      *
-     * @param contentsBytes length of the contents, which end where this begins
-     * @param signer the public key of who signed it, zeros for nobody
+     * @param contentsBytes length of the contents section, which precedes the footer
+     * @param signer the signer's public key, zeros if unsigned
      */
     record Footer(long contentsBytes, ChunkId root, byte[] signer, byte[] signature) {
         static final int SIGNER_BYTES = 32;
@@ -84,11 +86,11 @@ final class BundleFormat {
 
         static Footer read(byte[] bytes, Object file) throws BundleException {
             if (!Arrays.equals(bytes, END_AT, FOOTER_BYTES, END, 0, END.length)) {
-                throw new BundleException(file + " was cut short, or has more behind its end: copy it again");
+                throw new BundleException(file + " is truncated or has extra bytes at its end: copy the file again");
             }
             ByteBuffer in = little(bytes);
             if (in.getInt(FOOTER_CRC_AT) != crc(bytes, FOOTER_CRC_AT)) {
-                throw damaged(file, "its end");
+                throw damaged(file, "the footer");
             }
             return new Footer(
                     in.getLong(0),
@@ -98,7 +100,7 @@ final class BundleFormat {
         }
     }
 
-    /** Of the tree whose leaves are the chunks as they are stored: the contents have their hashes. */
+    /** Returns the root hash. It covers the stored chunks too, because the contents section holds their hashes. */
     static ChunkId root(byte[] header, byte[] contents) {
         return Blake3.hash(ByteBuffer.allocate(HEADER_BYTES + ChunkId.BYTES)
                 .put(header)
@@ -107,7 +109,7 @@ final class BundleFormat {
     }
 
     static BundleException damaged(Object file, String what) {
-        return new BundleException(what + " in " + file + " is damaged: copy the file again, or have it packed anew");
+        return new BundleException(what + " in " + file + " is damaged: copy the file again, or create it again with 'stardust pack'");
     }
 
     private static ByteBuffer little(byte[] bytes) {

@@ -6,7 +6,10 @@ import java.io.IOException;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Brings the chunks of bundles into a cluster; one that is run again and again is read once. For any thread. */
+/**
+ * Imports the chunks of bundles into the cluster. It remembers which bundles were fully read, so that running one again
+ * copies only missing chunks. Thread-safe.
+ */
 public final class BundleIntake {
     private static final int MOST = 1_000;
 
@@ -15,9 +18,9 @@ public final class BundleIntake {
     private final Set<Read> read = ConcurrentHashMap.newKeySet();
 
     /**
-     * Copies what a VM is made of.
+     * Copies a VM's chunks into the cluster.
      *
-     * @param root of the file, which stands for all that is in it
+     * @param root the bundle's root hash
      */
     public void take(String root, BundleContents contents, PackedVm vm, ChunkTier tier, Progress progress)
             throws IOException {
@@ -29,12 +32,12 @@ public final class BundleIntake {
         note(root, vm);
     }
 
-    /** Whether all of it was read before. */
+    /** Whether all of the VM's chunks have been read from this bundle before. */
     public boolean knows(String root, PackedVm vm) {
         return read.contains(new Read(root, vm.hasMemory()));
     }
 
-    /** All of it was read. */
+    /** Records that all of the VM's chunks have been read. */
     public void note(String root, PackedVm vm) {
         if (read.size() >= MOST) {
             read.clear();

@@ -14,20 +14,20 @@ import javax.crypto.spec.PBEKeySpec;
 import javax.crypto.spec.SecretKeySpec;
 
 /**
- * What one bundle is encrypted with, by AES-256-GCM. It is made of a password and the bundle's own salt, so that no two bundles have
- * the same, and parts may be told apart by numbers.
+ * The AES-256-GCM key of one encrypted bundle. It is derived from a password and the bundle's random salt, so it is
+ * unique and part numbers can serve as nonces.
  */
 public final class BundleKey {
-    /** What each sealed part has more than is in it. */
+    /** The size of the authentication tag that encryption adds to each part. */
     static final int TAG_BYTES = 16;
 
-    /** The number of the contents; chunks count from 0. */
+    /** The part number of the contents section. Chunks are numbered from 0. */
     static final long CONTENTS = -1;
 
-    /** Half a second of one core. */
+    /** Takes about half a second on one core. */
     private static final int ROUNDS = 600_000;
 
-    /** A file that asks for more wants to keep its reader busy. */
+    /** Limits the CPU time that a malicious bundle can consume. */
     private static final int MOST_ROUNDS = 10_000_000;
 
     private static final int KEY_BYTES = 32;
@@ -39,7 +39,7 @@ public final class BundleKey {
         this.key = new SecretKeySpec(key, "AES");
     }
 
-    /** How a new encrypted bundle begins. */
+    /** Returns the header for a new encrypted bundle. */
     static Header newHeader() {
         byte[] salt = new byte[Header.SALT_BYTES];
         new SecureRandom().nextBytes(salt);
@@ -48,8 +48,7 @@ public final class BundleKey {
 
     static BundleKey of(char[] password, Header header, Object file) throws BundleException {
         if (header.rounds() < 1 || header.rounds() > MOST_ROUNDS) {
-            throw new BundleException(file + " asks for " + header.rounds() + " rounds of its password's hash, at most "
-                    + MOST_ROUNDS + " are made: have it packed anew");
+            throw new BundleException(file + " specifies " + header.rounds() + " rounds of password hashing, but only 1 to " + MOST_ROUNDS + " are allowed: create it again with 'stardust pack'");
         }
         PBEKeySpec spec = new PBEKeySpec(password, header.salt(), header.rounds(), 8 * KEY_BYTES);
         try {
@@ -57,21 +56,21 @@ public final class BundleKey {
                     .generateSecret(spec)
                     .getEncoded());
         } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("every Java runtime has PBKDF2", e);
+            throw new IllegalStateException("this Java runtime lacks PBKDF2", e);
         } finally {
             spec.clearPassword();
         }
     }
 
-    /** One that was told as {@link #hex}. */
+    /** Parses the output of {@link #hex}. */
     public static BundleKey ofHex(String hex) throws BundleException {
         if (!hex.matches("[0-9a-f]{" + 2 * KEY_BYTES + "}")) {
-            throw new BundleException("a bundle's key has " + 2 * KEY_BYTES + " hex digits");
+            throw new BundleException("a bundle key must have " + 2 * KEY_BYTES + " hex digits");
         }
         return new BundleKey(HexFormat.of().parseHex(hex));
     }
 
-    /** For who is to open the same bundle, and need not know the password. */
+    /** Returns the key in hex, so that another process can open the bundle without the password. */
     public String hex() {
         return HexFormat.of().formatHex(key.getEncoded());
     }
@@ -86,7 +85,7 @@ public final class BundleKey {
         }
     }
 
-    /** What was sealed under that number; null if it was not, or not with this key. */
+    /** Decrypts a part. Returns null if the key or the part number is wrong, or the data was modified. */
     synchronized byte[] open(long number, byte[] sealed) {
         try {
             return cipher(Cipher.DECRYPT_MODE, number).doFinal(sealed);

@@ -18,10 +18,12 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.function.BooleanSupplier;
 
-/** The chunks of a bundle whose VM runs while it is read: what is asked for is read out of turn. Only for one whose signer is trusted: until
- * its end is read, its VM has any chunk of the cluster by naming it. */
+/**
+ * Loads a bundle lazily while its VM already runs: requested chunks are read first. Use it only for bundles from a
+ * trusted signer, because until the bundle is fully read its VM can access any chunk of the cluster by id.
+ */
 public final class BundleSupply implements Supply, AutoCloseable {
-    /** For memory and disks, each with what is awaited and what is read ahead. */
+    /** Enough for demand reads and read-ahead of both memory and disks. */
     private static final int THREADS = 6;
 
     private final BundleContents contents;
@@ -35,7 +37,7 @@ public final class BundleSupply implements Supply, AutoCloseable {
         return thread;
     });
 
-    /** Reads the manifests; nothing is offered yet. */
+    /** Reads the manifests. Chunks become available after {@link #offer}. */
     public BundleSupply(BundleContents contents, PackedVm vm, ChunkNode node) throws IOException {
         this.contents = contents;
         this.node = node;
@@ -43,7 +45,7 @@ public final class BundleSupply implements Supply, AutoCloseable {
         unread.addAll(needed);
     }
 
-    /** Lets the cluster have them. */
+    /** Makes the bundle's chunks available to the cluster. */
     public void offer() {
         node.add(this);
     }
@@ -74,8 +76,10 @@ public final class BundleSupply implements Supply, AutoCloseable {
         return raw;
     }
 
-    /** Reads and checks the rest, and returns when the ring has all for good.
-     * @param vain whether nobody wants it any more: it ends by a {@link CancellationException} then
+    /**
+     * Reads and verifies the remaining chunks, and returns once all are durably stored in the cluster.
+     *
+     * @param vain returns true to cancel, which causes a {@link CancellationException}
      */
     public void finish(Progress progress, BooleanSupplier vain) throws IOException {
         ChunkTier ring = node.tier();

@@ -18,7 +18,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 
-/** Writes bundles, from their first byte to the last. */
+/** Writes a VM to a bundle (.smolmachine file) in one sequential pass. */
 public final class BundleWriter {
     private static final int BUFFER_BYTES = 4 << 20;
 
@@ -35,11 +35,11 @@ public final class BundleWriter {
     }
 
     /**
-     * How one is written.
+     * The options for writing a bundle.
      *
-     * @param level zstd's, from 1 (fast) to 19 (small)
-     * @param password what it is encrypted with, or null
-     * @param signer who signs it, or null
+     * @param level the zstd level, from 1 (fast) to 19 (small)
+     * @param password the encryption password, or null
+     * @param signer the signing key, or null
      */
     public record Options(int level, char[] password, SigningKey signer) {
         public Options {
@@ -48,14 +48,14 @@ public final class BundleWriter {
     }
 
     /**
-     * Writes one, which is there whole or not at all; only its owner may read it.
+     * Writes a bundle atomically. Only its owner can read the file.
      *
-     * @param node has the chunks
+     * @param node the source of the chunks
      */
     public static void write(Path target, PackedVm vm, ChunkBatch.Node node, Options options, Progress progress)
             throws IOException {
         AtomicFile.write(target, file -> {
-            // Also when the program is told to end.
+            // Removes the temporary file if the program is interrupted.
             file.path().toFile().deleteOnExit();
             OwnerOnly.make(file.path());
             Header header = options.password() == null ? Header.PLAIN : BundleKey.newHeader();

@@ -13,25 +13,25 @@ import java.util.Collection;
 import java.util.List;
 
 /**
- * Chunks on their way from a node to who packs them: asked for by their ids, 32 bytes each, and answered in that order by their lengths,
- * u32 big-endian, with their bytes behind each.
+ * The wire format with which a client fetches chunks from a node, for example to pack a bundle. The request is a list
+ * of 32-byte ids. The response has each chunk in order, as a big-endian u32 length followed by the bytes.
  */
 public final class ChunkBatch {
-    /** So many are 4 MiB. */
+    /** The maximum number of chunks per request, at most 4 MiB. */
     public static final int MOST = 64;
 
     private ChunkBatch() {}
 
-    /** Who answers. */
+    /** Sends a request to a node. */
     @FunctionalInterface
     public interface Node {
         byte[] answer(byte[] ids) throws IOException;
     }
 
-    /** The chunks that were asked for. */
+    /** Parses a request. */
     public static List<ChunkId> asked(byte[] ids) throws BundleException {
         if (ids.length == 0 || ids.length % ChunkId.BYTES != 0 || ids.length > MOST * ChunkId.BYTES) {
-            throw new BundleException("1 to " + MOST + " chunks are asked for by 32 bytes each, not by " + ids.length);
+            throw new BundleException("a request must contain 1 to " + MOST + " chunk ids of 32 bytes each, but it has " + ids.length + " bytes");
         }
         List<ChunkId> all = new ArrayList<>();
         for (int at = 0; at < ids.length; at += ChunkId.BYTES) {
@@ -40,7 +40,7 @@ public final class ChunkBatch {
         return all;
     }
 
-    /** The answer. */
+    /** Builds the response. */
     public static byte[] answer(List<ChunkId> ids, ChunkSource source) throws IOException {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         for (ChunkId id : ids) {
@@ -51,7 +51,7 @@ public final class ChunkBatch {
         return out.toByteArray();
     }
 
-    /** Asks for chunks; each is what its id says. */
+    /** Fetches chunks and verifies each against its id. */
     static List<byte[]> ask(Node node, Collection<ChunkId> ids) throws IOException {
         ByteBuffer question = ByteBuffer.allocate(ids.size() * ChunkId.BYTES);
         ids.forEach(id -> question.put(id.toBytes()));
@@ -60,13 +60,13 @@ public final class ChunkBatch {
         for (ChunkId id : ids) {
             int length = answer.remaining() < 4 ? -1 : answer.getInt();
             if (length < 0 || length > answer.remaining()) {
-                throw new CorruptChunkException("the node's answer ends before chunk " + id + ": try again");
+                throw new CorruptChunkException("the node's response was truncated before chunk " + id + ": try again");
             }
             int at = answer.position();
             byte[] chunk = Arrays.copyOfRange(answer.array(), at, at + length);
             answer.position(at + length);
             if (!Blake3.hash(chunk).equals(id)) {
-                throw new CorruptChunkException("chunk " + id + " came damaged from the node: try again");
+                throw new CorruptChunkException("chunk " + id + " from the node is damaged: try again");
             }
             chunks.add(chunk);
         }

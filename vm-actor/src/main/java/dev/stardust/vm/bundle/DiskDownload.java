@@ -11,11 +11,11 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** Writes a disk of a cluster into a file of this machine; each chunk is checked here. */
+/** Downloads a disk from the cluster into a local file, verifying each chunk. */
 public final class DiskDownload {
     private DiskDownload() {}
 
-    /** Makes a sparse file, which is there whole and durable or not at all. */
+    /** Writes a sparse file atomically and durably. */
     public static void write(ChunkBatch.Node node, String manifest, Path target, Progress progress) throws IOException {
         Manifest disk = ManifestStore.read(
                 ChunkId.ofHex(manifest), id -> ChunkBatch.ask(node, List.of(id)).get(0));

@@ -6,7 +6,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 
-/** A bundle in a file of this machine. */
+/** Reads a bundle from a local file. */
 record FileBytes(Path path, FileChannel in) implements BundleBytes {
     private static final int PART_BYTES = 1 << 20;
 
@@ -21,7 +21,7 @@ record FileBytes(Path path, FileChannel in) implements BundleBytes {
         for (int done = 0; done < length; ) {
             int n = in.read(ByteBuffer.wrap(bytes, done, Math.min(PART_BYTES, length - done)), at + done);
             if (n < 0) {
-                throw new EOFException(path + " became shorter while it was read: copy it again");
+                throw new EOFException(path + " was truncated while it was being read: copy the file again");
             }
             done += n;
         }

@@ -31,12 +31,12 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What a bundle says of its VM. Nothing in it names anything of a host, on neither side: who wrote a bundle is to have no file, folder or
- * network of who runs it.
+ * The description of the VM in a bundle. It refers to no host resources, so a bundle's author gains no access to the
+ * files, directories or networks of the host that runs it.
  *
- * @param made when its moment was, as of ISO 8601
- * @param vm the VM, as the registry has it; secrets by their names alone
- * @param wants what it had of its host, or null for nothing
+ * @param made when the VM was saved, ISO 8601
+ * @param vm the VM's spec; secrets have names but no paths
+ * @param wants the host resources that the VM used, or null for none
  */
 public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.Include.NON_NULL) Wants wants) {
     private static final int MOST_CPUS = 32;
@@ -47,16 +47,17 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
     private static final int MOST_WAIT_S = 24 * 3600;
     private static final Pattern HOST_NAME = Pattern.compile("[A-Za-z0-9_]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9_])?");
 
-    /** Kernels, their initrds and modules are files of hosts before they are anything else. */
+    /** Limits kernels, initrds and modules, because they are written to host files before use. */
     public static final long MOST_BOOT_BYTES = 1 << 30;
 
     private static final long MOST_STATE_BYTES = 15 << 20;
 
     /**
-     * What is told to who runs it, and is given by nobody else.
+     * The ports and host directories that the VM used. They are only suggested to the user, never granted
+     * automatically.
      *
-     * @param ports those that led to it; of their addresses loopback alone is kept
-     * @param folders where in the guest it had folders of its host, each with {@code :ro} behind it if it only read
+     * @param ports the published ports; a host address is kept only if it is loopback
+     * @param folders the guest mount points of host directories, with the suffix {@code :ro} if read-only
      */
     public record Wants(List<PortForward> ports, List<String> folders) {
         public Wants {
@@ -79,7 +80,7 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
             return folders.isEmpty() && vm.hostPorts().isEmpty() ? null : new Wants(vm.hostPorts(), folders);
         }
 
-        /** The options of {@code run} that give it all that. */
+        /** Returns the {@code run} options that provide these resources. */
         public String options() {
             return Stream.concat(
                             ports.stream().map(port -> "-p " + port),
@@ -88,22 +89,22 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
         }
     }
 
-    /** One that had nothing of its host. */
+    /** Describes a VM that used no host resources. */
     public PackedVm(String made, ResolvedSpec vm) {
         this(made, vm, null);
     }
 
     /**
-     * A VM that was saved.
+     * Describes a saved VM for packing.
      *
-     * @param disksAlone whether its memory stays behind
-     * @throws ClusterException REFUSED that says what it has of its host
+     * @param disksAlone whether memory is omitted
+     * @throws ClusterException REFUSED if the VM depends on a resource that cannot be packed
      */
     public static PackedVm of(ResolvedSpec saved, String made, boolean disksAlone) {
         for (String file : saved.boot().files()) {
             if (StoredBootFile.named(file).isEmpty()) {
                 throw new ClusterException(
-                        ErrorCode.REFUSED, "VM " + saved.name() + " starts from a file of a host (" + file + ")");
+                        ErrorCode.REFUSED, "VM " + saved.name() + " boots from a file on its host (" + file + "), which a bundle cannot refer to");
             }
         }
         saved.withFolders(List.of()).requireSavable();
@@ -111,8 +112,7 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
             if (volume.readOnly()) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "VM " + saved.name() + " only reads the volume " + volume.name()
-                                + ", which is its cluster's and not its own: give it one that it may write to, see 'stardust volume clone'");
+                        "cannot pack VM " + saved.name() + ": it mounts the volume " + volume.name() + " read-only, and a bundle can include only writable volumes. Mount a writable copy instead;" + " see 'stardust volume clone --help'");
             }
         }
         return new PackedVm(made, travelling(saved, disksAlone || saved.memory() == null), Wants.of(saved));
@@ -132,7 +132,8 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
                 null,
                 disksAlone ? null : vm.memory(),
                 disksAlone ? null : vm.state(),
-                // Only a worker of its own may connect to sockets; and saved states of strangers meet no other VM.
+                // Only a dedicated worker may connect to sockets. It also isolates untrusted saved state from other
+                // VMs.
                 vm.strict() || vm.extras().vsock() || !disksAlone,
                 null,
                 disksAlone ? Hypervisor.AUTO : vm.hypervisor(),
@@ -148,7 +149,7 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
         return names;
     }
 
-    /** Whether its memory is there, and not its disks alone. */
+    /** Whether the bundle includes the VM's memory. */
     public boolean hasMemory() {
         return vm.memory() != null;
     }
@@ -158,7 +159,7 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
         return vm.name();
     }
 
-    /** Its size, for people. */
+    /** Returns a summary of the VM's size, for display. */
     public String size() {
         return vm.memoryMib() + " MiB of memory, CPUs: " + vm.cpus().count() + ", disks: "
                 + vm.disks().size()
@@ -167,12 +168,12 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
                         : ", volumes: " + vm.extras().volumes().size());
     }
 
-    /** Names of the secrets that its command finds. */
+    /** Returns the names of the secrets that the VM's command expects. */
     public Set<String> secrets() {
         return vm.workload() == null ? Set.of() : vm.workload().secrets().keySet();
     }
 
-    /** The same with these files of its host as its secrets. */
+    /** Returns a copy whose secrets come from these host files. */
     public PackedVm withSecrets(Map<String, String> files) {
         return vm.workload() == null
                 ? this
@@ -182,20 +183,20 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
                         wants);
     }
 
-    /** The same without its memory. */
+    /** Returns a copy without memory. */
     public PackedVm disksAlone() {
         return new PackedVm(made, of(vm, made, true).vm(), wants);
     }
 
-    /** As a bundle has it. */
+    /** Returns the JSON that is stored in a bundle. */
     public String json() {
         return Json.write(this);
     }
 
     /**
-     * Reads one that anybody may have written.
+     * Parses and validates an untrusted description.
      *
-     * @param file for whom it may concern
+     * @param file the bundle's name, for error messages
      */
     public static PackedVm ofJson(String json, Object file) throws BundleException {
         try {
@@ -207,11 +208,7 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
             return new PackedVm(known.made(), known.vm(), said.wants());
         } catch (ClusterException | IllegalArgumentException | NullPointerException e) {
             throw new BundleException(
-                    "what " + file
-                            + " says of its VM is nothing that 'stardust pack' writes: ask who made it for another"
-                            + (e instanceof ClusterException
-                                    ? " (" + e.getMessage().replaceAll("\\p{Cntrl}", "?") + ")"
-                                    : ""),
+                    "the VM description in " + file + " is invalid and was not written by 'stardust pack': ask the bundle's author for a new file" + (e instanceof ClusterException ? " (" + e.getMessage().replaceAll("\\p{Cntrl}", "?") + ")" : ""),
                     e);
         }
     }
@@ -232,7 +229,7 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
         require(vm.disks().size() <= MOST_DISKS && vm.networks().size() <= MOST_NETWORKS);
         require(vm.boot().modules().size() <= Boot.MOST_MODULES);
         vm.boot().modules().forEach(module -> require(module.path() != null && module.args() != null));
-        vm.networks().forEach(ResolvedSpec.Nic::wanted); // Which looks at its fields.
+        vm.networks().forEach(ResolvedSpec.Nic::wanted); // The conversion validates the fields.
         require((vm.memory() == null) == (vm.state() == null));
         vm.extras().devices().forEach((kind, setting) -> require(isDisc(kind) || setting.isBoolean()));
         requireOwnVolumes();
@@ -243,7 +240,7 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
         }
     }
 
-    /** One without content would be whichever the cluster has by that name. */
+    /** Requires content for every volume. Otherwise the VM would mount the cluster's existing volume of that name. */
     private void requireOwnVolumes() {
         List<VolumeMount> volumes = vm.extras().volumes();
         require(volumes.size() <= MOST_DISKS && (volumes.isEmpty() || vm.linux() != null));
@@ -264,21 +261,21 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
         return kind.equals("cd");
     }
 
-    /** Ids are also names of files. */
+    /** Ids are also used as file names. */
     private static void requireId(String id) {
         require(id.matches("[0-9a-f]{64}"));
     }
 
     private static void require(boolean sound) {
         if (!sound) {
-            throw new IllegalArgumentException("no such VM");
+            throw new IllegalArgumentException("invalid VM description");
         }
     }
 
-    /** Something that is cut into chunks, and how many bytes it can have. */
+    /** A manifest and the maximum size of its content. */
     private record Part(String manifest, long mostBytes) {}
 
-    /** All of these, in the order in which a start needs them. */
+    /** Returns all manifests, in the order in which starting the VM needs them. */
     private List<Part> parts() {
         List<Part> all = new ArrayList<>();
         ImageLinux linux = vm.linux();
@@ -303,7 +300,7 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
         return all;
     }
 
-    /** The chunks that it is made of, each once, in the order in which a start needs them. */
+    /** Returns the VM's distinct chunks, in the order in which starting the VM needs them. */
     Set<ChunkId> chunks(ChunkSource source) throws IOException {
         Set<ChunkId> all = new LinkedHashSet<>();
         if (hasMemory() && vm.hypervisor() == Hypervisor.KVM) {

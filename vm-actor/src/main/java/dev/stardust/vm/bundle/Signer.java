@@ -19,26 +19,26 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Somebody who signs bundles, as others know them: a line {@code stardust-public-key KEY NAME}.
+ * The public key and name of a bundle signer, written as a line {@code stardust-public-key KEY NAME}.
  *
  * @param key the 32 bytes of an Ed25519 public key, base64
- * @param name what people call them
+ * @param name the signer's display name
  */
 public record Signer(String key, String name) {
-    /** The file in a node's data folder with those whom it trusts. */
+    /** The file in the data directory that lists the signers that the node trusts. */
     public static final String TRUSTED = "trusted-signers";
 
     static final String ALGORITHM = "Ed25519";
     private static final Pattern LINE =
             Pattern.compile("stardust-public-key ([A-Za-z0-9+/]{43}=) ([A-Za-z0-9._@+-]{1,64})");
 
-    /** What X.509 has before the key (RFC 8410). */
+    /** The X.509 prefix of an Ed25519 public key (RFC 8410). */
     private static final byte[] X509 = HexFormat.of().parseHex("302a300506032b6570032100");
 
-    /** So that no signature of anything else fits. */
+    /** A domain separator, so that a signature made for another purpose is not valid. */
     private static final byte[] SUBJECT = "stardust bundle 1\n".getBytes(StandardCharsets.US_ASCII);
 
-    /** The signers of a file, a line each; empty lines and those that begin with # count for nothing. None if it is not there. */
+    /** Reads one signer per line, ignoring blank lines and # comments. A missing file has no signers. */
     public static List<Signer> read(Path file) throws IOException {
         List<Signer> all = new ArrayList<>();
         for (String line : Files.exists(file) ? Files.readAllLines(file) : List.<String>of()) {
@@ -53,18 +53,17 @@ public record Signer(String key, String name) {
         Matcher parts = LINE.matcher(line.strip());
         if (!parts.matches()) {
             throw new BundleException(
-                    file + " has a line that is no signer: each is 'stardust-public-key KEY NAME', as in the"
-                            + " .pub file that 'stardust bundle keygen' writes");
+                    file + " has an invalid line: expected 'stardust-public-key KEY NAME', as in the .pub file that" + " 'stardust bundle keygen' writes");
         }
         return new Signer(parts.group(1), parts.group(2));
     }
 
-    /** The line that others know them by. */
+    /** Returns the line for a {@code .pub} or trusted signers file. */
     public String line() {
         return "stardust-public-key " + key + " " + name;
     }
 
-    /** What is signed of a bundle. */
+    /** Returns the bytes that a bundle's signature covers. */
     static byte[] message(ChunkId root) {
         return ByteBuffer.allocate(SUBJECT.length + ChunkId.BYTES)
                 .put(SUBJECT)
@@ -72,7 +71,7 @@ public record Signer(String key, String name) {
                 .array();
     }
 
-    /** Whether who has that key signed the bundle. */
+    /** Verifies a bundle's signature against a public key. */
     static boolean signed(byte[] key, ChunkId root, byte[] signature) {
         try {
             Signature check = Signature.getInstance(ALGORITHM);
@@ -80,7 +79,7 @@ public record Signer(String key, String name) {
             check.update(message(root));
             return check.verify(signature);
         } catch (GeneralSecurityException e) {
-            return false; // No such key, or no such signature.
+            return false; // The key or the signature is malformed.
         }
     }
 

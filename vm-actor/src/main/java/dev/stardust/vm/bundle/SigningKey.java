@@ -20,7 +20,7 @@ import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
 
-/** What somebody signs bundles with: a file of text for its owner alone. */
+/** A private Ed25519 key for signing bundles, stored in a text file that only its owner can read. */
 public final class SigningKey {
     private static final String PRIVATE = "stardust-private-key ";
 
@@ -33,16 +33,16 @@ public final class SigningKey {
     }
 
     /**
-     * Makes a key, in a new file, and a file with {@code .pub} behind its name for all others.
+     * Generates a key in a new file, and writes the public key next to it with the suffix {@code .pub}.
      *
-     * @param name what people are to call who has it
+     * @param name the signer's display name
      */
     public static SigningKey make(Path file, String name) throws IOException {
         Path others = file.resolveSibling(file.getFileName() + ".pub");
         for (Path there : List.of(file, others)) {
             if (Files.exists(there)) {
                 throw new FileAlreadyExistsException(
-                        there.toString(), null, "it is there already, choose another name for the key");
+                        there.toString(), null, "the file already exists; choose another name for the key");
             }
         }
         try {
@@ -56,33 +56,32 @@ public final class SigningKey {
             Files.writeString(others, line + "\n", StandardOpenOption.CREATE_NEW);
             return made;
         } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("every Java runtime has " + Signer.ALGORITHM, e);
+            throw new IllegalStateException("this Java runtime lacks " + Signer.ALGORITHM, e);
         }
     }
 
     private void write(Path file) throws IOException {
         Files.createFile(file, OwnerOnly.file());
-        String text = "# Who has this file signs bundles as " + signer.name() + ": keep it to yourself.\n" + PRIVATE
-                + Base64.getEncoder().encodeToString(key.getEncoded()) + "\n" + signer.line() + "\n";
+        String text = "# Private key for signing bundles as " + signer.name() + ". Keep this file secret.\n" + PRIVATE + Base64.getEncoder().encodeToString(key.getEncoded()) + "\n" + signer.line() + "\n";
         Files.write(file, text.getBytes(StandardCharsets.US_ASCII));
     }
 
-    /** Reads one that {@link #make} wrote. */
+    /** Reads a key that {@link #make} wrote. */
     public static SigningKey read(Path file) throws IOException {
         if (!Files.isRegularFile(file)) {
             throw new NoSuchFileException(
-                    file.toString(), null, "there is no such key, 'stardust bundle keygen' makes one");
+                    file.toString(), null, "the key file does not exist; create one with 'stardust bundle keygen'");
         }
         List<String> lines = Files.readAllLines(file).stream()
                 .filter(line -> !line.isBlank() && !line.startsWith("#"))
                 .toList();
         if (lines.size() != 2 || !lines.get(0).startsWith(PRIVATE)) {
             throw new BundleException(
-                    file + " has no key to sign with: name the file that 'stardust bundle keygen' wrote, not its .pub");
+                    file + " does not contain a private signing key: specify the key file that 'stardust bundle" + " keygen' wrote, not the .pub file");
         }
         if (Files.getPosixFilePermissions(file).stream()
                 .anyMatch(allowed -> !allowed.name().startsWith("OWNER"))) {
-            throw new BundleException("others than its owner may use the key " + file + ": chmod 600 " + file);
+            throw new BundleException("the private key " + file + " is accessible to other users: run chmod 600 " + file);
         }
         try {
             byte[] encoded = Base64.getDecoder()
@@ -91,15 +90,15 @@ public final class SigningKey {
                     KeyFactory.getInstance(Signer.ALGORITHM).generatePrivate(new PKCS8EncodedKeySpec(encoded)),
                     Signer.of(lines.get(1), file));
             if (!Signer.signed(read.signer.keyBytes(), ChunkId.ZERO, read.sign(ChunkId.ZERO))) {
-                throw new BundleException("the two keys in " + file + " do not belong together: take a copy of it");
+                throw new BundleException("the private and public keys in " + file + " do not match: restore the file from a backup");
             }
             return read;
         } catch (GeneralSecurityException | IllegalArgumentException e) {
-            throw new BundleException("the key in " + file + " is damaged: take a copy of it, or make another", e);
+            throw new BundleException("the key in " + file + " is damaged: restore it from a backup, or create a new one with 'stardust bundle keygen'", e);
         }
     }
 
-    /** Who signs with it. */
+    /** Returns the matching public key and name. */
     public Signer signer() {
         return signer;
     }
@@ -111,7 +110,7 @@ public final class SigningKey {
             signature.update(Signer.message(root));
             return signature.sign();
         } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("a key that signs no more", e);
+            throw new IllegalStateException("cannot sign with the key", e);
         }
     }
 }

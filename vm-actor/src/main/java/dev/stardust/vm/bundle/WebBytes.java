@@ -19,7 +19,10 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** A bundle on a web server, read by ranges (RFC 9110, 14), which grow while it is read in order. */
+/**
+ * Reads a bundle from a web server with HTTP range requests (RFC 9110, section 14). The ranges grow during sequential
+ * reads.
+ */
 final class WebBytes implements BundleBytes {
     private static final Pattern RANGE = Pattern.compile("(?i)bytes ([0-9]{1,18})-([0-9]{1,18})/([0-9]{1,18})");
     private static final int MOST_AHEAD = 4 << 20;
@@ -37,7 +40,7 @@ final class WebBytes implements BundleBytes {
     private final HttpAccess access;
     private volatile long size = -1;
 
-    /** What came last, newest first: several readers go on, each in its own order. Guarded by itself. */
+    /** Recently fetched ranges, newest first, so that several sequential readers can interleave. Guarded by itself. */
     private final Deque<Window> windows = new ArrayDeque<>();
 
     private record Window(long at, ByteBuffer bytes) {
@@ -56,12 +59,12 @@ final class WebBytes implements BundleBytes {
         try {
             URI address = new URI(typed);
             if (address.getHost() == null || address.getUserInfo() != null || address.getPort() > MOST_PORT) {
-                throw new URISyntaxException(typed, "it needs a host, and takes no login");
+                throw new URISyntaxException(typed, "it needs a host and a valid port, and must not contain credentials");
             }
             return new URI(address.toASCIIString());
         } catch (URISyntaxException e) {
             throw new BundleException(
-                    "that is no address like https://example.com/web.smolmachine: " + e.getReason(), e);
+                    "invalid bundle URL, expected one like https://example.com/web.smolmachine: " + e.getReason(), e);
         }
     }
 
@@ -84,7 +87,7 @@ final class WebBytes implements BundleBytes {
         return bytes;
     }
 
-    /** One that has the byte there. */
+    /** Returns a range that contains the byte at {@code at}, fetching it if necessary. */
     private Window window(long at, int wanted, long beganNs) throws IOException {
         int length = wanted;
         synchronized (windows) {
@@ -108,7 +111,7 @@ final class WebBytes implements BundleBytes {
         return fetched;
     }
 
-    /** From there on so many bytes, or fewer, but one at least. */
+    /** Fetches between one and {@code most} bytes, with retries. */
     private byte[] fetch(long at, int most, long beganNs) throws IOException {
         for (int tried = 1; ; tried++) {
             try {
@@ -151,7 +154,7 @@ final class WebBytes implements BundleBytes {
                 throw e;
             }
         }
-        throw new BundleException("the server of " + this + " leads on and on: check the address");
+        throw new BundleException("the server of " + this + " redirects too many times: check the URL");
     }
 
     private HttpURLConnection open(URI where, long at, int most) throws IOException {
@@ -171,11 +174,11 @@ final class WebBytes implements BundleBytes {
                 range.matches() && Long.parseLong(range.group(1)) == at ? Long.parseLong(range.group(2)) - at + 1 : 0;
         if (length < 1 || length > most) {
             throw new BundleException(
-                    "the server of " + this + " sends other parts than are asked for: download the file");
+                    "the server of " + this + " returned the wrong byte range: download the file and use the local copy");
         }
         long total = Long.parseLong(range.group(3));
         if (size >= 0 && total != size) {
-            throw new BundleException(this + " was replaced while it was read: try again");
+            throw new BundleException(this + " changed on the server while it was being read: try again");
         }
         size = total;
         try (InputStream in = http.getInputStream()) {
@@ -183,10 +186,10 @@ final class WebBytes implements BundleBytes {
             for (int done = 0; done < length; ) {
                 int n = in.read(bytes, done, bytes.length - done);
                 if (n < 0) {
-                    throw new EOFException("the answer broke off");
+                    throw new EOFException("the response was truncated");
                 }
                 if (System.nanoTime() - beganNs > LONGEST_READ_NS) {
-                    throw new BundleException("the server of " + this + " is too slow: download the file");
+                    throw new BundleException("the server of " + this + " is too slow: download the file and use the local copy");
                 }
                 done += n;
             }
@@ -196,17 +199,17 @@ final class WebBytes implements BundleBytes {
 
     private void requirePart(int status) throws IOException {
         if (status >= HttpURLConnection.HTTP_INTERNAL_ERROR) {
-            throw new IOException("its server answers " + status);
+            throw new IOException("the server returned HTTP " + status);
         }
         if (status == HttpURLConnection.HTTP_OK) {
-            throw new BundleException("the server of " + this + " sends no parts of files (ranges): download the file");
+            throw new BundleException("the server of " + this + " does not support range requests: download the file and use the local copy");
         }
         if (status != HttpURLConnection.HTTP_PARTIAL) {
-            throw new BundleException("the server of " + this + " answers " + status + ": check the address");
+            throw new BundleException("the server of " + this + " returned HTTP " + status + ": check the URL");
         }
     }
 
-    /** Without its query, which may have a token. */
+    /** Omits the query, which may contain a token. */
     @Override
     public String toString() {
         return address.getScheme() + "://" + address.getRawAuthority() + address.getRawPath();
@@ -214,6 +217,6 @@ final class WebBytes implements BundleBytes {
 
     @Override
     public void close() {
-        // Connections that are kept alive are the JVM's.
+        // The JVM manages keep-alive connections.
     }
 }

@@ -1,2 +1,5 @@
-/** A VM in one file, to be taken to other clusters: {@code docs/internals/formats-bundle.md}. */
+/**
+ * Reads and writes bundles: single .smolmachine files that carry a VM to another cluster, optionally signed and
+ * encrypted. See {@code docs/internals/formats-bundle.md}.
+ */
 package dev.stardust.vm.bundle;

@@ -9,7 +9,10 @@ import dev.stardust.hypervisor.virtio.balloon.BalloonSettings;
 import dev.stardust.vm.qemu.QemuPart;
 import java.util.List;
 
-/** Takes memory back that the guest does not need. It is told how many bytes the guest is to give up in all. */
+/**
+ * The virtio-balloon device, which returns unused guest memory to the host. Its runtime setting is the total number of
+ * bytes that the guest should give up.
+ */
 final class Balloon implements DeviceKind {
     private static final BalloonSettings SETTINGS = new BalloonSettings(0, true, true, 1_000);
 
@@ -20,7 +23,7 @@ final class Balloon implements DeviceKind {
 
     @Override
     public DeviceOption option() {
-        return DeviceOption.flag("balloon", "gives memory that the guest does not need back to the host");
+        return DeviceOption.flag("balloon", "Add a memory balloon, which returns unused guest memory to the host.");
     }
 
     @Override
@@ -35,7 +38,7 @@ final class Balloon implements DeviceKind {
                 .told((monitor, numbers) -> {
                     if (numbers[0] < 0 || numbers[0] >= all) {
                         throw new MachineException(
-                                "a balloon of " + numbers[0] + " bytes in a machine of " + all + " bytes of memory");
+                                "cannot set the balloon to " + numbers[0] + " bytes: it must be less than the VM's " + all + " bytes of memory");
                     }
                     monitor.execute(
                             "balloon", JsonNodeFactory.instance.objectNode().put("value", all - numbers[0]));

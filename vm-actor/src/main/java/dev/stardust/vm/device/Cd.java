@@ -10,7 +10,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.regex.Pattern;
 
-/** A drive with an ISO image in it. */
+/** The CD drive, which presents an ISO image to the guest. */
 final class Cd implements DeviceKind {
     private static final Pattern IMAGE = Pattern.compile("[a-z0-9-]{1,40}");
 
@@ -21,7 +21,7 @@ final class Cd implements DeviceKind {
 
     @Override
     public DeviceOption option() {
-        return new DeviceOption("cd", IMAGE, "an image's name", "IMAGE", "image of an ISO in the guest's CD drive");
+        return new DeviceOption("cd", IMAGE, "an image name", "IMAGE", "Insert this ISO image into the guest's CD drive.");
     }
 
     @Override

@@ -9,9 +9,12 @@ import dev.stardust.vm.qemu.QemuPart;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/** A virtio console besides the serial port, whose size follows the terminal of who is at it: it is told columns and rows. */
+/**
+ * An optional virtio console in addition to the serial port. Its runtime settings are columns and rows, so that it can
+ * follow the size of the user's terminal.
+ */
 public final class Console implements DeviceKind {
-    /** Its socket in the VM's folder. */
+    /** The name of its socket in the VM's directory. */
     public static final String SOCKET = "terminal.sock";
 
     @Override
@@ -31,7 +34,7 @@ public final class Console implements DeviceKind {
                 Pattern.compile("serial|virtio"),
                 "serial or virtio",
                 "KIND",
-                "virtio for one (hvc0) whose size follows the terminal, besides the serial port");
+                "Choose the console: serial (default), or virtio to add a console (hvc0) that follows your" + " terminal's size.");
     }
 
     @Override
@@ -55,7 +58,7 @@ public final class Console implements DeviceKind {
                 .socket(SOCKET)
                 .told((monitor, numbers) -> {
                     throw new MachineException(
-                            "QEMU cannot tell a guest of its console's size: use 'stardust exec -t', which can");
+                            "QEMU cannot resize a guest's console: use 'stardust exec -t' for a resizable terminal");
                 });
     }
 

@@ -7,55 +7,58 @@ import dev.stardust.vm.qemu.QemuPart;
 import java.io.IOException;
 import java.util.List;
 
-/** All that is particular to one kind of device: how users ask for it, what its host makes, and how either hypervisor has it. */
+/**
+ * Defines one kind of optional VM device: its user option, its setup on the host, and its implementation on each
+ * hypervisor.
+ */
 public interface DeviceKind {
-    /** What reports call it. */
+    /** Returns the device's name in reports. */
     String name();
 
-    /** The name of its settings in the registry and in messages to workers. */
+    /** Returns the key of its settings in the cluster state and in worker requests. */
     default String key() {
         return name();
     }
 
-    /** How users ask for it. */
+    /** Returns the option that enables it. */
     DeviceOption option();
 
-    /** The settings that the registry keeps of what was asked for; null for no such device. */
+    /** Converts the user's value to the settings stored in the cluster state. Null means no device. */
     default JsonNode wanted(String value) {
         return value == null ? null : TextNode.valueOf(value);
     }
 
     /**
-     * What a host has its worker make.
+     * Resolves the settings that the host sends to the worker.
      *
-     * @param wanted what was asked for, or null if it was not
-     * @return settings, or null for no such device
+     * @param wanted the requested settings, or null if the device was not requested
+     * @return the settings, or null for no device
      */
     default JsonNode made(JsonNode wanted, DeviceSite site) throws IOException {
         return wanted;
     }
 
-    /** Whether programs of the host are connected to through it, which only a worker of its own may do. */
+    /** Whether the device connects to host sockets, which only a dedicated worker may do. */
     default boolean connects() {
         return false;
     }
 
-    /** The same of one that was {@link #made}. */
+    /** Like {@link #connects()}, for settings returned by {@link #made}. */
     default boolean connects(JsonNode settings) {
         return connects();
     }
 
-    /** For a machine of KVM. */
+    /** Creates the device for Stardust's own VMM. */
     VirtioDevice ofKvm(JsonNode settings, DeviceSetup setup) throws IOException;
 
-    /** For a machine of QEMU. */
+    /** Creates the device for QEMU. */
     QemuPart ofQemu(JsonNode settings, DeviceSetup setup) throws IOException;
 
-    /** The operation of a worker by which a running one is told numbers, and what its body calls them; null if there is none. */
+    /** Returns the worker operation that changes the running device's settings, or null if it has none. */
     default Order order() {
         return null;
     }
 
-    /** See {@link #order}. */
+    /** The name of a worker operation and the names of its numeric arguments. */
     record Order(String operation, List<String> numbers) {}
 }

@@ -3,16 +3,16 @@ package dev.stardust.vm.device;
 import java.util.regex.Pattern;
 
 /**
- * How users ask for a device: by a field of deployment files, and by an option of {@code run} that has the same name.
+ * The deployment file field and the {@code run} option, both of the same name, that enable a device.
  *
- * @param name the field's
- * @param values what it may be, or null if it is there or not
- * @param rule the same in words
- * @param placeholder what stands for a value in the option's help
- * @param help what the device is good for
+ * @param name the field's name
+ * @param values the allowed values, or null for a boolean flag
+ * @param rule a description of the allowed values, for error messages
+ * @param placeholder the value's placeholder in the help
+ * @param help the option's help text
  */
 public record DeviceOption(String name, Pattern values, String rule, String placeholder, String help) {
-    /** One that is there or not. */
+    /** Creates a boolean option. */
     static DeviceOption flag(String name, String help) {
         return new DeviceOption(name, null, null, null, help);
     }

@@ -4,14 +4,14 @@ import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** The worker that puts devices into a machine. */
+/** The worker's resources that a {@link DeviceKind} can use while it creates its device. */
 public interface DeviceSetup {
-    /** The machine's folder. */
+    /** Returns the VM's directory. */
     Path folder();
 
-    /** The machine's RAM. */
+    /** Returns the size of the VM's RAM. */
     long memoryBytes();
 
-    /** Opens an image for reading by its extent map. Who asks closes it. */
+    /** Opens an image read-only from its extent map. The caller closes it. */
     BlockBackend open(Path extents) throws IOException;
 }

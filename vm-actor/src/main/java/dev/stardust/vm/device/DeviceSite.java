@@ -3,17 +3,17 @@ package dev.stardust.vm.device;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** The host that makes the devices of a VM. */
+/** The node's information about a VM that a {@link DeviceKind} uses to resolve its settings. */
 public interface DeviceSite {
-    /** The VM's folder. */
+    /** Returns the VM's directory. */
     Path folder();
 
-    /** Whether QEMU runs it there, not KVM. */
+    /** Whether the VM runs on QEMU. */
     boolean ofQemu();
 
-    /** Whether there is an agent in its guest. */
+    /** Whether the guest has an agent. */
     boolean hasAgent();
 
-    /** The extent map, for a worker to read, of an image that is all there. */
+    /** Returns the path of an image's extent map, for a worker to read. */
     Path disc(String manifest) throws IOException;
 }

@@ -15,15 +15,15 @@ import java.util.HexFormat;
 import java.util.List;
 
 /**
- * A network interface on a tap, or a socket of passt, that is there, or on a network that QEMU makes up, whose guest has
- * 10.0.2.15/24, gateway 10.0.2.2 and name server 10.0.2.3.
+ * A network interface as passed to a worker. It is backed by a tap, a passt socket or QEMU's user network. On the user
+ * network the guest has 10.0.2.15/24, gateway 10.0.2.2 and name server 10.0.2.3.
  *
  * @param tap the tap's name, or null
- * @param socket the socket's path, or null
+ * @param socket the passt socket's path, or null
  * @param mac like 02:53:44:00:01:02
- * @param mtu most bytes of an IP packet
- * @param limitMbits most megabits a second each way, 0 for no limit
- * @param ports ports of the host that lead to the guest, of a network that QEMU makes up
+ * @param mtu the MTU in bytes
+ * @param limitMbits the bandwidth limit per direction in Mbit/s, 0 for no limit
+ * @param ports published ports, only for QEMU's user network
  */
 public record Nic(String tap, String socket, String mac, int mtu, int limitMbits, List<PortForward> ports) {
     private static final long BYTES_PER_MBIT = 1_000_000 / 8;
@@ -32,22 +32,22 @@ public record Nic(String tap, String socket, String mac, int mtu, int limitMbits
         ports = ports == null ? List.of() : List.copyOf(ports);
     }
 
-    /** One on a tap or a socket. */
+    /** Creates an interface on a tap or a passt socket. */
     public Nic(String tap, String socket, String mac, int mtu, int limitMbits) {
         this(tap, socket, mac, mtu, limitMbits, List.of());
     }
 
     /**
-     * One that QEMU makes up: a network of the guest's own, so that all guests may have the same address in it.
+     * Creates an interface on QEMU's user network. Each guest has a private network, so addresses can repeat.
      *
-     * @param index which of the VM's interfaces
-     * @param mac its address, or null for a usual one
+     * @param index the position among the VM's interfaces
+     * @param mac the MAC address, or null for a default
      */
     public static Nic madeUp(int index, String mac, int mtu, List<PortForward> ports) {
         return new Nic(null, null, mac == null ? "02:53:44:00:00:0" + index : mac, mtu, 0, ports);
     }
 
-    /** Whether it is one that QEMU makes up. */
+    /** Whether the interface is on QEMU's user network. */
     @JsonIgnore
     public boolean isMadeUp() {
         return tap == null && socket == null;
@@ -57,7 +57,7 @@ public record Nic(String tap, String socket, String mac, int mtu, int limitMbits
         return "network " + index;
     }
 
-    /** The machine's interface of that index, for KVM. */
+    /** Creates the device for Stardust's own VMM. */
     public DevicePart ofKvm(int index) {
         RateLimit limit = limitMbits == 0
                 ? RateLimit.NONE
@@ -72,12 +72,15 @@ public record Nic(String tap, String socket, String mac, int mtu, int limitMbits
         }
     }
 
-    /** The same for QEMU. Ports are forwarded when the guest runs: until then another copy of it may hold them. */
+    /**
+     * Creates the device for QEMU. Ports open only once the guest runs, because its previous machine may still hold
+     * them.
+     */
     public QemuPart ofQemu(int index) {
         return ofQemu(index, false);
     }
 
-    /** As the other; from a network that is {@code closed} the guest reaches nobody, and is reached by its ports alone. */
+    /** Creates the device for QEMU. If {@code closed}, the user network allows only traffic to published ports. */
     public QemuPart ofQemu(int index, boolean closed) {
         String id = "net-" + index;
         String host = tap == null
@@ -91,7 +94,7 @@ public record Nic(String tap, String socket, String mac, int mtu, int limitMbits
                         .toList());
     }
 
-    /** Only this host reaches it where nothing else is asked for. */
+    /** Returns the address to publish a port on. The default is loopback. */
     public static String hostAddress(PortForward port) {
         return port.address() == null ? "127.0.0.1" : port.address();
     }

@@ -7,7 +7,7 @@ import dev.stardust.hypervisor.virtio.VirtioDevice;
 import dev.stardust.hypervisor.virtio.rng.RngDevice;
 import dev.stardust.vm.qemu.QemuPart;
 
-/** A source of random bytes; a Linux from an image always has one, since it starts without any of its own. */
+/** The virtio-rng device. Linux guests that boot from an image always get one, because they start without entropy. */
 final class Rng implements DeviceKind {
     @Override
     public String name() {
@@ -16,7 +16,7 @@ final class Rng implements DeviceKind {
 
     @Override
     public DeviceOption option() {
-        return DeviceOption.flag("rng", "a source of random bytes for the guest");
+        return DeviceOption.flag("rng", "Add a random number generator (virtio-rng) to the guest.");
     }
 
     @Override

@@ -6,23 +6,23 @@ import dev.stardust.vm.qemu.QemuPart;
 import java.nio.file.Path;
 
 /**
- * A folder of the host as a device of a machine (virtio-fs). A program of the host serves it, by vhost-user.
+ * The virtio-fs device for a shared host directory. A virtiofsd process serves it over vhost-user.
  *
- * @param tag what the guest knows it by
- * @param socket where the program listens, in the machine's folder
+ * @param tag the tag by which the guest mounts it
+ * @param socket the virtiofsd socket in the VM's directory
  */
 public record SharedFolder(String tag, String socket) {
     /**
-     * For KVM.
+     * Creates the device for Stardust's own VMM.
      *
-     * @param machine the machine's folder
+     * @param machine the VM's directory
      */
     public DevicePart ofKvm(Path machine) {
         return new DevicePart(
                 tag, FolderDevice.connect(tag, machine.resolve(socket).toString()));
     }
 
-    /** For QEMU. */
+    /** Creates the device for QEMU. */
     public QemuPart ofQemu() {
         return QemuPart.of(
                 tag,

@@ -9,12 +9,18 @@ import dev.stardust.hypervisor.virtio.vsock.VsockDevice;
 import dev.stardust.vm.qemu.QemuPart;
 import java.nio.file.Path;
 
-/** Sockets between guest and host, without a network. On KVM they also lead to the guest's agent; on QEMU that has another way. */
+/**
+ * The virtio-vsock device, for sockets between guest and host without a network. On Stardust's own VMM it also carries
+ * the guest agent's connection. QEMU uses virtio-serial for that.
+ */
 final class Vsock implements DeviceKind {
-    /** Where programs of the host reach the guest's sockets, in its folder. */
+    /** The socket in the VM's directory through which host programs reach the guest. */
     private static final String SOCKET = "vsock.sock";
 
-    /** Has the socket of one that nobody asked for: the host connects to the agent, which any worker may let it. */
+    /**
+     * The settings key for a vsock that exists only for the agent. It accepts only host-initiated connections, so any
+     * worker may have it.
+     */
     private static final String FOR_AGENT = "agent";
 
     @Override
@@ -24,7 +30,7 @@ final class Vsock implements DeviceKind {
 
     @Override
     public DeviceOption option() {
-        return DeviceOption.flag("vsock", "sockets between guest and host: vms/NAME/vsock.sock in the data folder");
+        return DeviceOption.flag("vsock", "Enable sockets between guest and host, at vms/NAME/vsock.sock in the data directory.");
     }
 
     @Override
@@ -54,6 +60,6 @@ final class Vsock implements DeviceKind {
 
     @Override
     public QemuPart ofQemu(JsonNode settings, DeviceSetup setup) {
-        throw new MachineException("QEMU has no vsock here, its agent has another way");
+        throw new MachineException("vsock is not supported on QEMU");
     }
 }

@@ -1,2 +1,5 @@
-/** The devices that a VM can have beside its disks: each class has all that is particular to one, {@code DeviceKinds} lists them. */
+/**
+ * The devices that a VM can have in addition to its disks. Each class defines one device, and {@code DeviceKinds} lists
+ * the optional ones.
+ */
 package dev.stardust.vm.device;

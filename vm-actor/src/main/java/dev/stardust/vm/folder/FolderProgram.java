@@ -14,24 +14,25 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * The virtiofsd of this host: QEMU's own up to version 7.2, or the one that came after it and takes other options.
+ * Finds the host's virtiofsd and builds its command line. It supports the C version shipped with QEMU up to 7.2 and the
+ * newer Rust version, whose options differ.
  *
  * @param path the program
- * @param help what it says of its options
+ * @param help its {@code --help} output
  */
 record FolderProgram(Path path, String help) {
     private static final String NAME = "virtiofsd";
 
-    /** Where packages say which programs serve devices by vhost-user, by QEMU's docs/interop/vhost-user.json. */
+    /** The directories where packages register vhost-user backends; see QEMU's docs/interop/vhost-user.json. */
     private static final List<Path> REGISTERS =
             List.of(Path.of("/etc/qemu/vhost-user"), Path.of("/usr/share/qemu/vhost-user"));
 
     private static final long MAX_ENTRY_BYTES = 64 << 10;
 
     /**
-     * Looks for it and asks it for its options.
+     * Finds virtiofsd and reads its options.
      *
-     * @throws IOException if there is none, that says what to install
+     * @throws IOException if it is missing; the message names the package to install
      */
     static FolderProgram find() throws IOException {
         Optional<Path> found = Programs.find(NAME);
@@ -39,9 +40,8 @@ record FolderProgram(Path path, String help) {
             found = found.isPresent() ? found : registered(register);
         }
         Path program = found.orElseThrow(() -> new IOException(
-                "folders of the host take virtiofsd, which is not here: install the package virtiofsd (on Debian 12"
-                        + " qemu-system-common)"));
-        return new FolderProgram(program, Tool.run(NAME, "to tell its options", List.of(program.toString(), "--help")));
+                "sharing a host directory needs virtiofsd, which is not installed: install the package" + " virtiofsd (on Debian 12, qemu-system-common)"));
+        return new FolderProgram(program, Tool.run(NAME, "to list its options", List.of(program.toString(), "--help")));
     }
 
     private static Optional<Path> registered(Path register) throws IOException {
@@ -63,10 +63,10 @@ record FolderProgram(Path path, String help) {
     }
 
     /**
-     * What serves a folder at a socket, to one machine. It makes no devices of the host. A guest asks for a file's size and time whenever it
-     * uses it, so that it sees at once what the host wrote; the newer program lets it do that only if it keeps no data, either.
+     * Returns the command that serves a directory to one VM. The guest cannot create device nodes. Attribute caching is
+     * off, so the guest sees host writes immediately; the newer virtiofsd then disables data caching too.
      *
-     * @param root whether it runs as root of the whole host, which may open more files than others
+     * @param root whether it runs as the host's root, which may raise its open file limit
      */
     List<String> command(Path folder, Path socket, boolean root) {
         List<String> all = new ArrayList<>(List.of(path.toString(), "--socket-path=" + socket));

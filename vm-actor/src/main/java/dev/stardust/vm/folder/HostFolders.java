@@ -17,8 +17,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Serves folders of this host to machines: a virtiofsd for each, which sees nothing else of the host. It goes on while its node is
- * away and ends with the machine that is connected to it. Blocks; thread safe.
+ * Shares host directories with VMs by running one sandboxed virtiofsd per directory. Each process keeps running while
+ * the node is down and exits with its VM. Methods block. Thread-safe.
  */
 public final class HostFolders {
     private static final String TAG = "folder-";
@@ -29,9 +29,9 @@ public final class HostFolders {
     private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(5);
 
     /**
-     * Runs what comes behind three words with a folder at a place of its own, in a namespace that is its alone: there a folder can be made
-     * read-only with all that is mounted in it, which not every virtiofsd can, and QEMU's has its lock files somewhere that
-     * anybody may write and nobody has to clean.
+     * Bind-mounts $1 at $2 in a private mount namespace, read-only if $3 is ro, and runs the remaining arguments. Not
+     * every virtiofsd can make submounts read-only itself. The private /run gives QEMU's virtiofsd a writable place for
+     * its lock files that needs no cleanup.
      */
     private static final String AT_PLACE =
             """
@@ -48,16 +48,16 @@ public final class HostFolders {
             exec "$@"
             """;
 
-    /** What a guest knows a VM's folder of that index by. */
+    /** Returns the virtio-fs tag of a VM's host directory. */
     public static String tag(int index) {
         return TAG + index;
     }
 
     /**
-     * Serves these to a machine that is about to be made, in place of what served one before.
+     * Starts serving these directories for a machine that is about to be created, replacing earlier servers.
      *
-     * @param vm the VM's folder
-     * @throws IOException in words for the user; nothing is left behind
+     * @param vm the VM's directory
+     * @throws IOException with a message for the user; nothing is left behind
      */
     public List<SharedFolder> serve(Path vm, List<FolderMount> folders) throws IOException {
         stop(vm);
@@ -84,16 +84,15 @@ public final class HostFolders {
         if (!Files.isDirectory(folder)) {
             throw new IOException(
                     Files.exists(folder)
-                            ? folder + " is no folder: give the one that it is in, or copy it by 'stardust cp'"
-                            : "there is no folder " + folder
-                                    + " on this host, or its node may not see it: make it first");
+                            ? folder + " is not a directory: share its parent directory, or copy the file with 'stardust cp'"
+                            : "the directory " + folder + " does not exist on the VM's host, or the node cannot access it: create it first");
         }
         Path place = Files.createDirectories(vm.resolve(tag));
         Path socket = vm.resolve(tag + SOCKET);
         Files.deleteIfExists(socket);
         Path log = vm.resolve(tag + ".log");
         boolean root = ProcessUser.isRoot();
-        // A Ctrl-C that is meant for the node does not reach it.
+        // A new session, so that a Ctrl-C for the node does not reach it.
         List<String> command =
                 new ArrayList<>(List.of(Programs.require("setsid", "util-linux").toString()));
         command.addAll(namespaces(root));
@@ -110,8 +109,7 @@ public final class HostFolders {
         while (!ListeningSockets.has(socket)) {
             if (!process.isAlive() || System.nanoTime() > end) {
                 process.destroyForcibly();
-                throw new IOException("folder " + folder + " cannot be given to a guest: "
-                        + Files.readString(log, StandardCharsets.ISO_8859_1).strip());
+                throw new IOException("cannot share the host directory " + folder + " with the guest: " + Files.readString(log, StandardCharsets.ISO_8859_1).strip());
             }
             LockSupport.parkNanos(POLL_NS);
         }
@@ -125,7 +123,7 @@ public final class HostFolders {
                 : new UserNamespaces(unshare, Path.of("/proc/sys")).command();
     }
 
-    /** Ends what serves folders to a VM, if there is anything, and removes its files. */
+    /** Stops a VM's virtiofsd processes and removes their files. */
     public void stop(Path vm) throws IOException {
         if (!Files.isDirectory(vm)) {
             return;

@@ -8,7 +8,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Creates the user namespace in which a node without root serves a host folder, or explains why the host forbids it. */
+/**
+ * Creates the user namespace in which a node without root serves a host directory, or explains why the host forbids it.
+ */
 final class UserNamespaces {
     private static final List<Restriction> RESTRICTIONS = List.of(
             new Restriction("user.max_user_namespaces", "0", "15000", "the kernel allows none"),
@@ -41,8 +43,7 @@ final class UserNamespaces {
         List<String> rootOnly = List.of(unshare.toString(), "--user", "--map-root-user", "--mount");
         Optional<String> failure = failure(rootOnly);
         if (failure.isPresent()) {
-            throw new IOException("cannot share a host folder: a node without root needs a user namespace for it, and "
-                    + remedy(failure.get()));
+            throw new IOException("cannot share a host directory: a node without root needs a user namespace for it, and " + remedy(failure.get()));
         }
         return rootOnly;
     }

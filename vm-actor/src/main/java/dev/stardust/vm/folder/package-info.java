@@ -1,2 +1,2 @@
-/** Folders of the host for its VMs: the programs that serve them. */
+/** Shares host directories with VMs through virtiofsd. */
 package dev.stardust.vm.folder;

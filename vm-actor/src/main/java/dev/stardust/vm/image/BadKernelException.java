@@ -5,7 +5,7 @@ import java.nio.file.FileSystemException;
 import java.nio.file.Path;
 import java.util.Objects;
 
-/** A file that is no kernel, or one that is damaged or cannot be started; the message says what and why. */
+/** Thrown when a file is not a Linux kernel, or is damaged or unbootable. The message names the file and the reason. */
 public final class BadKernelException extends IOException {
     private static final long serialVersionUID = 1L;
 
@@ -19,7 +19,7 @@ public final class BadKernelException extends IOException {
 
     /** Explains a failure to unpack an archive. Failures that are not the archive's fault are returned unchanged. */
     static IOException unreadable(Path archive, Exception cause) {
-        String why = Objects.requireNonNullElse(cause.getMessage(), "it ends early");
+        String why = Objects.requireNonNullElse(cause.getMessage(), "unexpected end of file");
         if (cause instanceof IOException failure
                 && (failure instanceof BadKernelException
                         || failure instanceof FileSystemException

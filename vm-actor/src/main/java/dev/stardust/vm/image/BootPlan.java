@@ -19,21 +19,21 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * How an image will start, decided before any of it is stored.
+ * The boot settings chosen for an image that is being imported, before any of it is stored.
  *
- * @param boot that, with {@link ImageBoot#own} still missing; null for a disk and no more
- * @param own its own kernel as it is to be stored, or null
- * @param initrd the own kernel's initrd, or null
- * @param notes what the user should know, a sentence each
+ * @param boot the settings, without {@link ImageBoot#own} yet; null for a data disk
+ * @param own the image's own kernel in the form to be stored, or null
+ * @param initrd the initrd of that kernel, or null
+ * @param notes messages for the user, one sentence each
  */
 public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String> notes) {
     private static final String IMAGES_OWN_INIT = "/sbin/init";
 
     /**
-     * Decides.
+     * Inspects the image and chooses its boot settings.
      *
-     * @param disk what is imported
-     * @param work an empty folder for copies of a kernel and an initrd
+     * @param disk the image being imported
+     * @param work an empty directory for copies of a kernel and an initrd
      */
     public static BootPlan of(BootRequest request, DiskFile disk, Kernels kernels, Path work) throws IOException {
         if (request.mode() == Mode.NONE) {
@@ -90,7 +90,7 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
             if (!chosen) {
                 if (found.root() != null) {
                     notes.add(
-                            "it has a system but no kernel, and is a disk and no more: import it with --boot to run it");
+                            "the image has a root file system but no kernel, so it is treated as a data disk: import it" + " with --boot to run it");
                 }
                 return new BootPlan(null, null, null, notes);
             }
@@ -98,27 +98,19 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
             if (root == null) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        disk.name()
-                                + " cannot be started: no root filesystem with /etc/os-release, /sbin/init or /bin/sh was found"
-                                + " in it"
-                                + notes.stream().map(note -> "; " + note).reduce("", String::concat)
-                                + "; say where it is by --root, or import it as a disk by --no-boot");
+                        disk.name() + " cannot be booted: no root filesystem with /etc/os-release, /sbin/init or /bin/sh was" + " found in it" + notes.stream().map(note -> "; " + note).reduce("", String::concat) + "; specify the root with --root, or import it as a data disk with --no-boot");
             }
             if (root.startsWith("/dev/mapper/")) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        disk.name() + " cannot be started with a kernel of the cluster: its root is the logical volume "
-                                + root + ", which only a kernel and an initrd of its own find, and it has none that can"
-                                + " be used; import it as a disk by --no-boot");
+                        disk.name() + " cannot be booted: its root is the logical volume " + root + ", which needs the image's own kernel and initrd, but the image has no usable ones; import" + " it as a data disk with --no-boot");
             }
             String type = request.rootType() != null ? request.rootType() : type(root);
             boolean init = found.init() != null || (found.root() == null && request.root() != null);
             if (!init && !found.shell() && request.init() == null) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        disk.name()
-                                + " cannot be started: it has neither /sbin/init nor /bin/sh; say by --init what is to"
-                                + " run first, or import it as a disk by --no-boot");
+                        disk.name() + " cannot be booted: it has neither /sbin/init nor /bin/sh; specify the first process with" + " --init, or import it as a data disk with --no-boot");
             }
             return shared(root, type, init ? IMAGES_OWN_INIT : ImageBoot.AGENT, found.args(), workload());
         }
@@ -138,22 +130,21 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
                         false,
                         null,
                         "",
-                        List.of("it is a disk and no more, since it could not be looked into: " + e.getMessage()));
+                        List.of("the image is treated as a data disk, because its contents could not be inspected: " + e.getMessage()));
             }
         }
 
-        /** Null if it cannot be started. */
+        /** Returns null if the image's kernel is not bootable. */
         private KernelFile own(FoundSystem found) throws IOException {
             try {
                 KernelFile own = KernelFile.of(
                         found.kernel().kernel(), found.kernel().kernel().getParent());
-                // What the kernel itself tells goes before the name of its file.
+                // The version inside the kernel takes precedence over its file name.
                 return own.version().isEmpty()
                         ? new KernelFile(found.kernel().version(), own.file(), own.unpacked())
                         : own;
             } catch (BadKernelException e) {
-                notes.add("its own kernel " + found.kernel().version() + " cannot be started: "
-                        + e.getMessage().replace(found.kernel().kernel().toString(), "it"));
+                notes.add("the image's own kernel " + found.kernel().version() + " cannot be booted: " + e.getMessage().replace(found.kernel().kernel().toString(), "it"));
                 return null;
             }
         }
@@ -168,13 +159,10 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
                     : new Workload(request.command(), Map.of(), null, null, Map.of(), false, false, null);
         }
 
-        /** With a kernel of the cluster. */
+        /** Plans a boot with one of the cluster's kernels. */
         private BootPlan shared(String root, String type, String init, String args, Workload workload) {
             if (request.kernel() == null) {
-                notes.add("it starts with the cluster's default kernel"
-                        + (kernels.standard() == null
-                                ? ", of which there is none yet: see 'stardust kernel import --help'"
-                                : ", which is " + kernels.standard() + " now"));
+                notes.add("the image boots with the cluster's default kernel" + (kernels.standard() == null ? ", but none is set yet: see 'stardust kernel import --help'" : ", currently " + kernels.standard()));
             }
             return new BootPlan(boot(root, type, init, args, workload), null, null, notes);
         }
@@ -190,7 +178,10 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
                     workload);
         }
 
-        /** What the root is mounted with, whatever other words are wanted; nothing if another root is. */
+        /**
+         * Returns the detected rootflags options, which are kept even if the user sets other options, unless the user
+         * sets the root.
+         */
         private String rootFlags(String found) {
             return request.root() != null
                     ? ""

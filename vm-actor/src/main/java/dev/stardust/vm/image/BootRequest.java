@@ -8,19 +8,19 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * How an image is to start, as far as whoever imports it says.
+ * The boot options that the user gave when importing an image.
  *
- * @param mode whether it is to start at all
- * @param kernel name of a kernel of the cluster, or null
- * @param root where its root filesystem is, as the kernel's word {@code root=} has it, or null for where one is found
- * @param rootType the root filesystem's type, or null for the one that is found
- * @param init {@code agent} or the path of its first process, or null for what is found
- * @param args more words for the kernel's command line, or null for those that are found
- * @param command what runs in it when nothing else is asked for; may be empty
+ * @param mode whether the image should be bootable
+ * @param kernel the name of one of the cluster's kernels, or null
+ * @param root the value of the kernel option {@code root=}, or null to detect it
+ * @param rootType the root file system's type, or null to detect it
+ * @param init {@code agent} or the path of the init program, or null to detect it
+ * @param args extra kernel command line options, or null to use the detected ones
+ * @param command the default command; may be empty
  */
 public record BootRequest(
         Mode mode, String kernel, String root, String rootType, String init, String args, List<String> command) {
-    /** As its own files say. */
+    /** Detects everything from the image. */
     public static final BootRequest AUTO = new BootRequest(Mode.AUTO, null, null, null, null, null, List.of());
 
     private static final int MAX_WORDS = 64;
@@ -33,13 +33,13 @@ public record BootRequest(
     private static final Pattern ARGS = Pattern.compile("[ !#-~]{0,512}");
     private static final Pattern TEXT = Pattern.compile("[^\\x00]{1,4096}");
 
-    /** Whether an image is to start. */
+    /** Whether an image should be bootable. */
     public enum Mode {
-        /** If it has a kernel of its own, or is one of a container, or the request says with which. */
+        /** Bootable if it has its own kernel, is a container image, or the request names a kernel. */
         AUTO,
-        /** Never: it is a disk and no more. */
+        /** A data disk. */
         NONE,
-        /** Yes, with the default kernel if it has none of its own. */
+        /** Bootable, with the default kernel if it has none of its own. */
         WANTED
     }
 
@@ -48,9 +48,9 @@ public record BootRequest(
     }
 
     /**
-     * Reads it from a request's JSON; what is missing is as in {@link #AUTO}.
+     * Parses a request's JSON. Missing fields are as in {@link #AUTO}.
      *
-     * @throws ClusterException USAGE that says which field is wrong
+     * @throws ClusterException USAGE, naming the invalid field
      */
     public static BootRequest of(JsonNode json) {
         List<String> command = new ArrayList<>();
@@ -79,7 +79,7 @@ public record BootRequest(
             case "none" -> Mode.NONE;
             case "wanted" -> Mode.WANTED;
             default ->
-                throw new ClusterException(ErrorCode.USAGE, "the mode of booting is auto, none or wanted, not " + text);
+                throw new ClusterException(ErrorCode.USAGE, "the boot mode must be auto, none or wanted, not " + text);
         };
     }
 
@@ -96,9 +96,7 @@ public record BootRequest(
         if (!ok) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "the field '" + field
-                            + "' of how the image starts cannot be so: a kernel is named by a-z, 0-9 and -, a"
-                            + " root is like /dev/vda1, UUID=... or PARTUUID=..., init is agent or a path");
+                    "invalid boot setting '" + field + "': a kernel name uses a-z, 0-9 and -; root looks like /dev/vda1, UUID=... or PARTUUID=...;" + " init is 'agent' or an absolute path");
         }
     }
 }

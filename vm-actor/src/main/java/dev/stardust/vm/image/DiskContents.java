@@ -13,7 +13,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 
-/** What is on a raw disk, as far as it is ext2, 3 or 4. */
+/** Lists the files in the ext2, ext3 and ext4 file systems of a raw disk image. */
 public final class DiskContents {
     private static final int SUPERBLOCK_BYTES = 1024;
     private static final int BLOCKS_AT = 0x4;
@@ -21,14 +21,14 @@ public final class DiskContents {
 
     private DiskContents() {}
 
-    /** Whether it is one such file system, without a partition table. */
+    /** Whether the image is a single ext file system without a partition table. */
     public static boolean isExt(Path file) throws IOException {
         try (RawDisk disk = RawDisk.open(file)) {
             return FileSystem.of(disk, Partition.whole(disk)).isExt();
         }
     }
 
-    /** Whether such a file system says that it is larger than its file. */
+    /** Whether the ext file system's recorded size exceeds the size of the file. */
     public static boolean isCutShort(Path file) throws IOException {
         ByteBuffer block = ByteBuffer.allocate(SUPERBLOCK_BYTES).order(ByteOrder.LITTLE_ENDIAN);
         try (FileChannel in = FileChannel.open(file)) {
@@ -39,9 +39,9 @@ public final class DiskContents {
     }
 
     /**
-     * Its files; the paths of those in a partition begin with its number and a colon.
+     * Lists the files. Paths in a partition start with the partition number and a colon.
      *
-     * @param notes is told what is left out
+     * @param notes receives a message for each skipped file system
      */
     public static SortedMap<String, ExtFiles.Stamp> files(Path file, Path work, Consumer<String> notes)
             throws IOException {
@@ -55,11 +55,11 @@ public final class DiskContents {
                 if (found.isExt()) {
                     readable.add(part);
                 } else if (!found.type().isEmpty()) {
-                    notes.accept("files in " + found.type() + " are not compared");
+                    notes.accept("files in " + found.type() + " file systems are not compared");
                 }
             }
             if (readable.isEmpty()) {
-                throw new BadArchiveException("there is no ext2, 3 or 4 in it");
+                throw new BadArchiveException("the disk has no ext2, ext3 or ext4 file system");
             }
             SortedMap<String, ExtFiles.Stamp> all = new TreeMap<>();
             long characters = 0;
@@ -69,7 +69,7 @@ public final class DiskContents {
                     characters += each.getKey().length();
                 }
                 if (all.size() > ExtFiles.MOST_STAMPS || characters > ExtFiles.MOST_PATH_CHARACTERS) {
-                    throw new BadArchiveException("its partitions have too many files together");
+                    throw new BadArchiveException("the disk's partitions contain too many files in total");
                 }
             }
             return all;

@@ -12,8 +12,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Files of an ext2, 3 or 4 within a disk image, read by debugfs of e2fsprogs, which never mounts it. Files are asked for by
- * their inode's number: names of a hostile image do not get into a command.
+ * Reads files from an ext2, ext3 or ext4 file system in a disk image with debugfs, without mounting it. Files are
+ * addressed by inode number, so names from an untrusted image never reach a debugfs command.
  */
 final class ExtVolume extends VolumeFiles {
     private static final int ROOT = 2;
@@ -116,11 +116,11 @@ final class ExtVolume extends VolumeFiles {
         return out.toByteArray();
     }
 
-    /** It does not read the bitmaps (-c), and is stopped if a damaged file system leads it in circles. */
+    /** Skips the bitmaps (-c), and uses a timeout in case a damaged file system makes debugfs loop. */
     private void ask(String request, Tool.Output output) throws IOException {
         Tool.read(
                 "e2fsprogs",
-                "to look into a disk",
+                "to inspect a disk image",
                 List.of(
                         "timeout",
                         TIMEOUT_S,

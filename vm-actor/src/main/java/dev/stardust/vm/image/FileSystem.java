@@ -6,10 +6,10 @@ import java.nio.charset.StandardCharsets;
 import java.util.UUID;
 
 /**
- * What the first blocks of a partition tell of the file system in it.
+ * The type and UUID of a partition's file system, detected from its first blocks.
  *
- * @param type as {@code mount -t} takes it, for example ext4; empty if it is none that is known
- * @param uuid its UUID as UUID= has it, empty if that is not known
+ * @param type as for {@code mount -t}, for example ext4; empty if unknown
+ * @param uuid as for {@code UUID=}; empty if unknown
  */
 record FileSystem(String type, String uuid) {
     private static final FileSystem UNKNOWN = new FileSystem("", "");
@@ -37,7 +37,7 @@ record FileSystem(String type, String uuid) {
     private static final long ISO_AT = 0x8001;
     private static final String ISO_MAGIC = "CD001";
 
-    /** What is in a partition. */
+    /** Detects the file system of a partition. */
     static FileSystem of(RawDisk disk, Partition in) throws IOException {
         if (in.sizeBytes() >= EXT_AT + EXT_BYTES) {
             ByteBuffer block = disk.read(in.startByte() + EXT_AT, EXT_BYTES);
@@ -80,7 +80,7 @@ record FileSystem(String type, String uuid) {
                 && disk.read(in.startByte() + at, Long.BYTES).getLong(0) == magic;
     }
 
-    /** Whether a disk is a CD, which may pretend to have partitions too. */
+    /** Whether a disk is an ISO 9660 image. Hybrid ISOs also have a partition table. */
     static boolean isCd(RawDisk disk) throws IOException {
         if (!disk.has(ISO_AT, ISO_MAGIC.length())) {
             return false;

@@ -4,16 +4,16 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * What was found of a Linux in a disk.
+ * The Linux installation that was detected in a disk image.
  *
- * @param name what it calls itself, empty if it does not
- * @param root where its root filesystem is, as the kernel's word {@code root=} has it; null if none was found
- * @param rootType the root filesystem's type
- * @param init the path of its first process, or null if it has none
+ * @param name the distribution's name, or empty
+ * @param root the value for the kernel option {@code root=}; null if no root was found
+ * @param rootType the root file system's type
+ * @param init the path of its init program, or null
  * @param shell whether it has a {@code /bin/sh}
  * @param kernel its own kernel and initrd, or null
- * @param args words for the kernel's command line
- * @param notes what the user should know, a sentence each
+ * @param args kernel command line options
+ * @param notes messages for the user, one sentence each
  */
 record FoundSystem(
         String name,
@@ -31,8 +31,8 @@ record FoundSystem(
     /**
      * Copies of a kernel and its initrd.
      *
-     * @param version as their names have it
-     * @param args words for its command line that stand beside it; null if none do
+     * @param version taken from their file names
+     * @param args the command line configured for this kernel, or null
      */
     public record OwnKernel(String version, Path kernel, Path initrd, String args) {}
 

@@ -13,13 +13,13 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Files of a file system that GRUB can boot from: XFS, btrfs with its subvolumes, FAT, and all of them in logical volumes (LVM). GRUB's own
- * drivers read them in a process of their own, and follow links.
+ * Reads files from XFS, btrfs and FAT file systems in a disk image, also inside LVM volumes. It runs GRUB's drivers in
+ * a separate process (grub-fstest), and they follow symbolic links.
  */
 final class GrubVolume extends VolumeFiles {
     private static final String TIMEOUT_S = "60";
 
-    /** What a damaged file system may make them ask for is refused beyond that. */
+    /** Limits the memory that a damaged file system can make the drivers allocate. */
     private static final String MOST_MEMORY = "--as=1073741824";
 
     private static final int MAX_LISTING_BYTES = 8 << 20;
@@ -33,10 +33,10 @@ final class GrubVolume extends VolumeFiles {
     private final String top;
 
     /**
-     * The file system of that device.
+     * Opens the file system on a device.
      *
-     * @param device as GRUB names it: {@code loop0,2} for the second partition, {@code lvm/GROUP-VOLUME}
-     * @param top a folder of it that is taken for all of it, with a slash behind it; or empty
+     * @param device GRUB's device name: {@code loop0,2} for the second partition, or {@code lvm/GROUP-VOLUME}
+     * @param top a directory to treat as the root, with a trailing slash; or empty
      */
     GrubVolume(Path disk, String device, String top) {
         this.disk = disk;
@@ -61,12 +61,12 @@ final class GrubVolume extends VolumeFiles {
         return devices;
     }
 
-    /** The same file system with that folder at its top. */
+    /** Returns a view with that directory as its root. */
     GrubVolume under(String folder) {
         return new GrubVolume(disk, device, top + folder + "/");
     }
 
-    /** What it is, as {@code mount -t} takes it; empty if that is not known. */
+    /** Returns the type as for {@code mount -t}, or an empty string if it is unknown. */
     String type() throws IOException {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ask(disk, in -> copy(in, out, MAX_LISTING_BYTES), "ls", "(" + device + ")");
@@ -107,7 +107,7 @@ final class GrubVolume extends VolumeFiles {
                 .findFirst();
     }
 
-    /** Links are followed: there are none. */
+    /** Always empty, because GRUB resolves links itself. */
     @Override
     Optional<String> target(Entry link) {
         return Optional.empty();
@@ -118,7 +118,7 @@ final class GrubVolume extends VolumeFiles {
         ask(disk, output, "cat", path(file.at()));
     }
 
-    /** Some distributions have another GRUB of this name, and call this one so. */
+    /** Some distributions install GRUB 2 with the prefix grub2. */
     private static String program() {
         return Files.exists(Path.of("/usr/bin/grub2-fstest")) ? "grub2-fstest" : Tool.ofSystem("grub-fstest");
     }
@@ -127,6 +127,6 @@ final class GrubVolume extends VolumeFiles {
         List<String> command =
                 new ArrayList<>(List.of("timeout", TIMEOUT_S, "prlimit", MOST_MEMORY, program(), disk.toString()));
         command.addAll(List.of(request));
-        Tool.read("grub-common", "to look into a disk", command, output);
+        Tool.read("grub-common", "to inspect a disk image", command, output);
     }
 }

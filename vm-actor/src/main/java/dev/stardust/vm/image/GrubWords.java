@@ -10,8 +10,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The words that an image's GRUB configuration ({@code /etc/default/grub} and {@code grub.d/*.cfg} beside it) gives its kernel,
- * without those that say what only a host can: where the root and the console are, what is started first, how much is said.
+ * Extracts the kernel command line from an image's GRUB configuration ({@code /etc/default/grub} and {@code
+ * grub.d/*.cfg}). It drops the options that Stardust sets itself, such as root, console, init and log level.
  */
 final class GrubWords {
     private static final String ALWAYS = "GRUB_CMDLINE_LINUX";
@@ -54,9 +54,9 @@ final class GrubWords {
     private GrubWords() {}
 
     /**
-     * The words of those files.
+     * Returns the filtered command line.
      *
-     * @param texts the files in the order in which GRUB's tools read them
+     * @param texts the files' contents, in the order in which GRUB's tools read them
      */
     static String of(List<String> texts) {
         Map<String, String> values = new HashMap<>();
@@ -72,7 +72,7 @@ final class GrubWords {
         return harmless(words(values));
     }
 
-    /** The words of a command line, likewise without those. */
+    /** Applies the same filter to a command line. */
     static String ofLine(String line) {
         return harmless(List.of(line.strip().split("\\s+")));
     }

@@ -9,11 +9,11 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * A kernel as it is stored: unpacked where every hypervisor can start that, else as it came.
+ * A kernel in the form in which it is stored: decompressed if both hypervisors can boot that form, otherwise unchanged.
  *
- * @param version what {@code uname -r} tells of it, empty if that is not in it
+ * @param version as printed by {@code uname -r}; empty if unknown
  * @param file the kernel
- * @param unpacked whether it was a bzImage and is an ELF file now
+ * @param unpacked whether a bzImage was converted to an ELF file
  */
 public record KernelFile(String version, Path file, boolean unpacked) {
     private static final String BZ_IMAGE = "bzImage";
@@ -21,11 +21,11 @@ public record KernelFile(String version, Path file, boolean unpacked) {
     private static final String PVH = "with PVH entry";
 
     /**
-     * Looks at a kernel and unpacks it if that can be done.
+     * Validates a kernel and decompresses it if possible.
      *
      * @param source a bzImage or an ELF file
-     * @param folder takes what it unpacks to
-     * @throws BadKernelException if it is none that can be started, or is damaged
+     * @param folder the directory for the decompressed kernel
+     * @throws BadKernelException if it is damaged or not bootable
      */
     public static KernelFile of(Path source, Path folder) throws IOException {
         long size = Files.size(source);
@@ -42,7 +42,7 @@ public record KernelFile(String version, Path file, boolean unpacked) {
         KernelImage image = new KernelImage(Files.readAllBytes(source));
         if (!image.isBzImage()) {
             throw new BadKernelException(
-                    source + " is no Linux kernel for x86-64: give a bzImage (vmlinuz) or an ELF" + " file (vmlinux)");
+                    source + " is not a Linux kernel for x86-64: specify a bzImage (vmlinuz) or an ELF file (vmlinux)");
         }
         requireKind(source, BZ_IMAGE);
         String version = image.version().orElse("");
@@ -50,7 +50,7 @@ public record KernelFile(String version, Path file, boolean unpacked) {
         return new KernelFile(version, elf.orElse(source), elf.isPresent());
     }
 
-    /** Empty if QEMU, which enters ELF files by PVH only, could not start what is in it. */
+    /** Returns empty if the ELF file has no PVH entry point, which QEMU needs. */
     private static Optional<Path> unpacked(Path source, KernelImage image, Path folder) throws IOException {
         Path elf = folder.resolve("vmlinux");
         try {
@@ -67,13 +67,13 @@ public record KernelFile(String version, Path file, boolean unpacked) {
 
     private static void requireSize(Path source, long size, long mostBytes) throws BadKernelException {
         if (size > mostBytes) {
-            throw new BadKernelException(source + " has " + size + " bytes; a kernel has at most " + mostBytes);
+            throw new BadKernelException(source + " is too large for a kernel: it has " + size + " bytes, and the limit is " + mostBytes);
         }
     }
 
     private static void requireKind(Path source, String kind) throws BadKernelException {
         if (!kinds(source).contains(kind)) {
-            throw new BadKernelException(source + " is no Linux kernel for x86-64");
+            throw new BadKernelException(source + " is not a Linux kernel for x86-64");
         }
     }
 

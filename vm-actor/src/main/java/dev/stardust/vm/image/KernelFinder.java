@@ -18,8 +18,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Finds the kernel that an image would start, and its initrd: by the entries of its boot loader's menu, else by what the names of files in
- * {@code /boot} tell, else in unified kernel images.
+ * Finds the kernel and initrd that a disk image would boot. It tries the boot loader entries, then the file names in
+ * {@code /boot}, then unified kernel images.
  */
 final class KernelFinder {
     private static final String PREFIX = "vmlinuz-";
@@ -35,14 +35,14 @@ final class KernelFinder {
     private final Path folder;
     private final List<String> notes;
 
-    /** A kernel without an initrd. */
+    /** A kernel that was found without an initrd. */
     private String alone;
 
     /**
-     * A finder.
+     * Creates a finder.
      *
-     * @param folder takes copies
-     * @param notes takes what the user should know
+     * @param folder the directory for the copies
+     * @param notes receives messages for the user
      */
     KernelFinder(Path folder, List<String> notes) {
         this.folder = folder;
@@ -50,10 +50,10 @@ final class KernelFinder {
     }
 
     /**
-     * A folder that may have kernels.
+     * A directory that may contain kernels.
      *
-     * @param before what stands before names in it: {@code boot/}, or nothing
-     * @param above what is in the folder above, where a link may name the kernel to be started
+     * @param before the path prefix of its files: {@code boot/}, or empty
+     * @param above the entries of the parent directory, where a link may point to the default kernel
      */
     record Folder(VolumeFiles files, String before, List<Entry> entries, List<Entry> above) {
         Folder(VolumeFiles files, String before, List<Entry> above) throws IOException {
@@ -61,7 +61,7 @@ final class KernelFinder {
         }
     }
 
-    /** Copies the kernel and the initrd that one of these folders has; null if none has both. */
+    /** Copies the kernel and initrd from one of these directories. Returns null if none has both. */
     FoundSystem.OwnKernel find(List<Folder> folders) throws IOException {
         for (Search search : List.<Search>of(this::byMenu, this::byName, this::unified)) {
             for (Folder each : folders) {
@@ -72,7 +72,7 @@ final class KernelFinder {
             }
         }
         if (alone != null) {
-            notes.add("there is the kernel " + alone + " in it, but no initrd of its version");
+            notes.add("the image has the kernel " + alone + " but no matching initrd");
         }
         return null;
     }
@@ -126,7 +126,7 @@ final class KernelFinder {
         return null;
     }
 
-    /** Paths of a menu begin where its partition does, or the system that it is mounted in. */
+    /** A menu's paths are relative either to its partition or to the root file system. */
     private static Optional<Entry> file(Folder in, String path) throws IOException {
         String below = path.replaceFirst("^/+", "");
         String name = below.substring(below.lastIndexOf('/') + 1);
@@ -140,7 +140,7 @@ final class KernelFinder {
         return Optional.empty();
     }
 
-    /** One after the other, each at a multiple of four bytes, as Linux takes them. */
+    /** Concatenates the initrds, aligning each to four bytes as Linux requires. */
     private void copy(VolumeFiles files, List<Entry> initrds) throws IOException {
         long left = MAX_INITRD_BYTES;
         files.copy(initrds.get(0), initrd(), left);
@@ -200,7 +200,7 @@ final class KernelFinder {
         return null;
     }
 
-    /** The versions of the kernels in a folder: first the one that a link names, then the newest. */
+    /** Returns the kernel versions in a directory: the one that a link points to, then newest first. */
     private static List<String> versions(Folder in) throws IOException {
         List<String> versions = new ArrayList<>();
         for (Entry e : in.entries()) {
@@ -213,7 +213,7 @@ final class KernelFinder {
         versions.sort(
                 Comparator.comparing((String v) -> v, KernelFinder::compare).reversed());
         if (plain) {
-            versions.add(""); // The name of nothing but a link, where there are others.
+            versions.add(""); // A plain vmlinuz comes last, because it is usually just a link to one of the others.
         }
         for (List<Entry> where : List.of(in.entries(), in.above())) {
             for (Entry e : where) {
@@ -256,7 +256,7 @@ final class KernelFinder {
                 .findFirst();
     }
 
-    /** Orders versions as people count: 6.1.0-9 before 6.1.0-18. */
+    /** Compares versions numerically: 6.1.0-9 comes before 6.1.0-18. */
     static int compare(String one, String other) {
         Matcher a = PART.matcher(one);
         Matcher b = PART.matcher(other);

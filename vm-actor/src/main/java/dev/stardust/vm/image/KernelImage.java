@@ -19,14 +19,14 @@ import org.tukaani.xz.LZMAInputStream;
 import org.tukaani.xz.SingleXZInputStream;
 
 /**
- * What a kernel's file holds: a bzImage (Linux, Documentation/arch/x86/boot.rst) has the kernel proper, an ELF file, packed in
- * it. Each offset and length of it is checked.
+ * Parses a bzImage (Linux, Documentation/arch/x86/boot.rst) and extracts the compressed ELF kernel inside it. Every
+ * offset and length is validated.
  */
 public final class KernelImage {
     /** The largest bzImage that is read. */
     public static final int MAX_PACKED_BYTES = 64 << 20;
 
-    /** What a kernel unpacks to at most: beyond that it is taken for a bomb. */
+    /** The maximum decompressed size, as protection against decompression bombs. */
     static final int MAX_BYTES = 256 << 20;
 
     private static final int SETUP_SECTS = 0x1f1;
@@ -40,11 +40,11 @@ public final class KernelImage {
     private static final int SECTOR_BYTES = 512;
     private static final int SECTORS_WHEN_ZERO = 4;
     private static final int HDRS = 0x53726448; // "HdrS"
-    private static final int PAYLOAD_PROTOCOL = 0x208; // from here on it tells where the payload is
+    private static final int PAYLOAD_PROTOCOL = 0x208; // The first version that records the payload's position.
     private static final int ELF = 0x464c_457f;
     private static final int MAX_VERSION_BYTES = 128;
 
-    /** At the end of all payloads the build puts the size of what is in them; gzip has it there of itself. */
+    /** The kernel build appends the uncompressed size to every payload. With gzip it is part of the format. */
     private static final int SIZE_BYTES = 4;
 
     private static final int GZIP = 0x8b1f;
@@ -59,7 +59,7 @@ public final class KernelImage {
 
     private final byte[] bytes;
 
-    /** Looks at the bytes of a file that is a bzImage or not. */
+    /** Wraps the bytes of a file that may be a bzImage. */
     public KernelImage(byte[] bytes) {
         this.bytes = bytes;
     }
@@ -75,7 +75,7 @@ public final class KernelImage {
                 && ByteBuffer.wrap(begin).order(ByteOrder.LITTLE_ENDIAN).getInt(0) == ELF;
     }
 
-    /** What {@code uname -r} tells of a bzImage, as far as its header has it. */
+    /** Returns the kernel version from the bzImage header, if it has one. */
     public Optional<String> version() {
         return isBzImage() ? toldByHeader().filter(text -> VERSION.matcher(text).matches()) : Optional.empty();
     }
@@ -89,7 +89,7 @@ public final class KernelImage {
         return Optional.of(new String(bytes, at, length, StandardCharsets.ISO_8859_1).split("[^!-~]", 2)[0]);
     }
 
-    /** What {@code uname -r} tells of a kernel in an ELF file: its first message is in it. */
+    /** Returns the version of an ELF kernel, taken from its "Linux version" banner. */
     static Optional<String> versionOfElf(Path elf) throws IOException {
         try (InputStream in = Files.newInputStream(elf)) {
             byte[] window = new byte[WINDOW_BYTES];
@@ -110,26 +110,26 @@ public final class KernelImage {
         return Optional.empty();
     }
 
-    /** Whether the packing of a bzImage is one that {@link #unpack} knows. */
+    /** Whether {@link #unpack} supports the compression format. */
     boolean isUnpackable() throws BadKernelException {
         return decoder(payload()) != Decoder.UNKNOWN;
     }
 
     /**
-     * Writes the ELF file in a bzImage into a new file.
+     * Decompresses the ELF kernel into a new file.
      *
-     * @throws BadKernelException if it is no bzImage, is packed in a way that is not known, or what is in it is no ELF file
-     *     of the size it tells; the file is not there then
+     * @throws BadKernelException if this is not a bzImage, the compression is unsupported, or the payload is not an
+     *     ELF file of the declared size; no file is left behind
      */
     public void unpack(Path elf) throws IOException {
         ByteBuffer payload = payload();
         long told = Integer.toUnsignedLong(payload.getInt(payload.limit() - SIZE_BYTES));
         if (told > MAX_BYTES) {
-            throw bad("it says that it unpacks to " + told + " bytes, and " + MAX_BYTES + " are the most");
+            throw bad("its declared uncompressed size of " + told + " bytes exceeds the limit of " + MAX_BYTES);
         }
         Decoder decoder = decoder(payload);
         if (decoder == Decoder.UNKNOWN) {
-            throw bad("it is not packed by gzip, xz, zstd, lz4 or lzma");
+            throw bad("it is not compressed with gzip, xz, zstd, lz4 or lzma");
         }
         boolean whole = false;
         try {
@@ -149,14 +149,14 @@ public final class KernelImage {
                 InputStream in = open(decoder, payload)) {
             for (int n = read(in, part); n > 0 && done <= told; n = read(in, part)) {
                 if (done == 0 && !startsAsElf(part, n)) {
-                    throw bad("what is in it is no ELF file");
+                    throw bad("its payload is not an ELF file");
                 }
                 out.write(part, 0, n);
                 done += n;
             }
         }
         if (done != told) {
-            throw bad("what is in it is no ELF file of " + told + " bytes");
+            throw bad("its payload is not an ELF file of the declared " + told + " bytes");
         }
     }
 
@@ -168,7 +168,7 @@ public final class KernelImage {
         }
     }
 
-    /** The decoders tell damage in exceptions of many kinds. */
+    /** The decoders report corrupt data with many kinds of exceptions. */
     private static int read(InputStream in, byte[] part) throws BadKernelException {
         try {
             return in.readNBytes(part, 0, part.length);
@@ -178,24 +178,24 @@ public final class KernelImage {
     }
 
     private static BadKernelException damaged(Exception e) {
-        return new BadKernelException("cannot take the kernel out of an image: it is damaged: " + e.getMessage(), e);
+        return new BadKernelException("cannot decompress the kernel: it is damaged: " + e.getMessage(), e);
     }
 
-    /** The packed part, with the size at its end. */
+    /** Returns the compressed payload, including the trailing size. */
     private ByteBuffer payload() throws BadKernelException {
         if (!isBzImage()) {
-            throw bad("it is no bzImage");
+            throw bad("it is not a bzImage");
         }
         ByteBuffer b = buffer();
         if (Short.toUnsignedInt(b.getShort(PROTOCOL)) < PAYLOAD_PROTOCOL) {
-            throw bad("its header is too old to tell where the kernel is");
+            throw bad("its header is too old to locate the payload");
         }
         int sectors = b.get(SETUP_SECTS) & 0xff;
         long start = (1L + (sectors == 0 ? SECTORS_WHEN_ZERO : sectors)) * SECTOR_BYTES
                 + Integer.toUnsignedLong(b.getInt(PAYLOAD_OFFSET));
         long length = Integer.toUnsignedLong(b.getInt(PAYLOAD_LENGTH));
         if (length <= 2 * SIZE_BYTES || start + length > bytes.length) {
-            throw bad("its payload reaches past its end");
+            throw bad("its payload extends beyond the end of the file");
         }
         return b.slice((int) start, (int) length).order(ByteOrder.LITTLE_ENDIAN);
     }
@@ -214,7 +214,7 @@ public final class KernelImage {
         return (begin & 0xff_ffff) == LZMA_PROPERTIES ? Decoder.LZMA : Decoder.UNKNOWN;
     }
 
-    /** How a payload may be packed. */
+    /** The compression formats of a payload. */
     private enum Decoder {
         GZIP,
         XZ,
@@ -231,7 +231,7 @@ public final class KernelImage {
                 case ZSTD -> new ZstdInputStream(stream(packed));
                 case LZ4 -> new Lz4Blocks(packed);
                 case LZMA -> new LZMAInputStream(stream(packed), DECODER_MEMORY_KIB);
-                case UNKNOWN -> throw new IllegalStateException("unknown packing");
+                case UNKNOWN -> throw new IllegalStateException("unknown compression format");
             };
         }
 
@@ -245,6 +245,6 @@ public final class KernelImage {
     }
 
     private static BadKernelException bad(String why) {
-        return new BadKernelException("cannot take the kernel out of an image: " + why);
+        return new BadKernelException("cannot decompress the kernel: " + why);
     }
 }

@@ -14,7 +14,10 @@ import org.apache.commons.compress.archivers.ar.ArArchiveEntry;
 import org.apache.commons.compress.archivers.ar.ArArchiveInputStream;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 
-/** Debian's packages of kernels: an ar archive whose member data.tar has {@code boot/vmlinuz-VERSION} and the modules. */
+/**
+ * Extracts the kernel and modules from a Debian kernel package, an ar archive whose data.tar contains {@code
+ * boot/vmlinuz-VERSION}.
+ */
 final class KernelPackage {
     private static final byte[] MAGIC = "!<arch>\n".getBytes(StandardCharsets.US_ASCII);
 
@@ -28,9 +31,9 @@ final class KernelPackage {
     }
 
     /**
-     * Takes the kernel and its modules out.
+     * Extracts the kernel and its modules.
      *
-     * @param kernel is made
+     * @param kernel the file to create
      */
     static void unpack(Path deb, Path kernel, ModulesFolder modules) throws IOException {
         try (ArArchiveInputStream ar = new ArArchiveInputStream(Files.newInputStream(deb))) {
@@ -43,15 +46,14 @@ final class KernelPackage {
                 }
             }
             if (!hasData) {
-                throw new IOException("it has no member data.tar");
+                throw new IOException("the package contains no data.tar");
             }
         } catch (IOException | IllegalArgumentException e) {
             throw BadKernelException.unreadable(deb, e);
         }
         if (!Files.exists(kernel)) {
             throw new BadKernelException(
-                    deb + " has no boot/vmlinuz-VERSION in it: give the package of a kernel, such as"
-                            + " linux-image-6.1.0-18-cloud-amd64 (not linux-image-cloud-amd64, which only needs it)");
+                    deb + " has no boot/vmlinuz-VERSION: specify a versioned kernel package such as" + " linux-image-6.1.0-18-cloud-amd64, not a metapackage such as linux-image-cloud-amd64");
         }
     }
 
@@ -77,7 +79,7 @@ final class KernelPackage {
     private static void copy(InputStream from, Path kernel) throws IOException {
         byte[] bytes = from.readNBytes(KernelImage.MAX_PACKED_BYTES + 1);
         if (bytes.length > KernelImage.MAX_PACKED_BYTES) {
-            throw new BadKernelException("its kernel has more than " + KernelImage.MAX_PACKED_BYTES + " bytes");
+            throw new BadKernelException("the package's kernel is larger than " + KernelImage.MAX_PACKED_BYTES + " bytes");
         }
         try (OutputStream out =
                 Files.newOutputStream(kernel, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {

@@ -5,20 +5,20 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * A kernel and its modules, ready to be stored.
+ * A kernel and its modules, prepared for import into the cluster.
  *
- * @param version what {@code uname -r} tells of it
+ * @param version as printed by {@code uname -r}
  * @param kernel the kernel
  * @param modules a tar of {@code lib/modules/VERSION}, or null
  */
 public record KernelParts(String version, KernelFile kernel, Path modules) {
     /**
-     * Makes them.
+     * Prepares a kernel for import.
      *
-     * @param file a bzImage, an ELF file or Debian's package of a kernel
-     * @param modules a folder or a tar of the modules, or null for those of the package or none
-     * @param folder an empty folder that takes what is in between and what this names
-     * @throws BadKernelException that says what is wrong with which
+     * @param file a bzImage, an ELF file or a Debian kernel package
+     * @param modules a directory or tar of the modules; null to use the package's, or none
+     * @param folder an empty directory for temporary files and the results
+     * @throws BadKernelException naming the invalid file and the reason
      */
     public static KernelParts of(Path file, Path modules, Path folder) throws IOException {
         ModulesFolder found = new ModulesFolder(Files.createDirectory(folder.resolve("tree")));
@@ -29,7 +29,7 @@ public record KernelParts(String version, KernelFile kernel, Path modules) {
         }
         if (modules != null) {
             if (!found.isEmpty()) {
-                throw new BadKernelException(file + " has its modules in it: leave --modules out");
+                throw new BadKernelException(file + " already contains its modules: omit --modules");
             }
             add(modules, found);
         }

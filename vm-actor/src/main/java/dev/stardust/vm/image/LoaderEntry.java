@@ -8,14 +8,14 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * An entry of a boot loader's menu, {@code loader/entries/*.conf} (the UAPI group's boot loader specification, type 1).
+ * A boot menu entry from {@code loader/entries/*.conf} (UAPI Boot Loader Specification, type 1).
  *
  * @param linux path of the kernel
- * @param initrds paths of its initrds, to be loaded one after the other
- * @param options words for the kernel
+ * @param initrds paths of its initrds, in load order
+ * @param options the kernel command line
  */
 record LoaderEntry(String linux, List<String> initrds, String options) {
-    /** Longer ones are no words for a kernel, and variables in them could make them as long as one likes. */
+    /** Limits lines, because variable expansion could otherwise make them arbitrarily long. */
     private static final int MAX_LINE = 2048;
 
     private static final int MAX_INITRDS = 16;
@@ -24,9 +24,9 @@ record LoaderEntry(String linux, List<String> initrds, String options) {
     private static final Pattern SETTING = Pattern.compile("([A-Za-z_]{1,60})=(.*)");
 
     /**
-     * Reads one.
+     * Parses an entry.
      *
-     * @param variables what GRUB has for words like {@code $kernelopts}
+     * @param variables GRUB variables such as {@code $kernelopts}
      */
     static LoaderEntry of(String text, Map<String, String> variables) {
         String linux = "";
@@ -44,7 +44,7 @@ record LoaderEntry(String linux, List<String> initrds, String options) {
                 case "initrd" -> List.of(value.split("\\s+")).forEach(initrds::add);
                 case "options" -> options.append(value).append(' ');
                 default -> {
-                    // Titles, versions, and whom it is for.
+                    // Titles, versions and machine ids are not needed.
                 }
             }
         }

@@ -9,19 +9,19 @@ import java.nio.ByteOrder;
 import org.apache.commons.compress.compressors.lz4.BlockLZ4CompressorInputStream;
 
 /**
- * Unpacks lz4's legacy frame (lz4_Frame_format.md, "Legacy frame"), which is what a kernel's build makes and what libraries do
- * not read: the magic number, then blocks of a length in 4 bytes, little-endian, and that much of lz4.
+ * Decompresses the lz4 legacy frame format, which the kernel build uses and libraries do not support. After the magic
+ * number, each block has a 4-byte little-endian length followed by lz4 data.
  */
 final class Lz4Blocks extends BulkInputStream {
     static final int MAGIC = 0x184c_2102;
 
-    /** What a block of 8 MiB, the most that one holds, is at most when it does not compress. */
+    /** The worst-case compressed size of an 8 MiB block, the largest that the format allows. */
     private static final int MAX_BLOCK_BYTES = (8 << 20) + (8 << 20) / 255 + 16;
 
     private final ByteBuffer frame;
     private InputStream block = InputStream.nullInputStream();
 
-    /** Unpacks {@code frame}, which has been seen to begin with the magic number, to its end. */
+    /** Decompresses {@code frame}. The caller has checked the magic number. */
     Lz4Blocks(ByteBuffer frame) {
         this.frame = frame.slice().order(ByteOrder.LITTLE_ENDIAN).position(Integer.BYTES);
     }
@@ -38,12 +38,11 @@ final class Lz4Blocks extends BulkInputStream {
 
     private InputStream next() throws IOException {
         if (frame.remaining() < Integer.BYTES) {
-            throw new IOException("its lz4 ends within a block's length");
+            throw new IOException("the lz4 data ends inside a block length");
         }
         int length = frame.getInt();
         if (length < 1 || length > MAX_BLOCK_BYTES || length > frame.remaining()) {
-            throw new IOException("its lz4 has a block of " + Integer.toUnsignedString(length) + " bytes, of which "
-                    + frame.remaining() + " are there");
+            throw new IOException("invalid lz4 block of " + Integer.toUnsignedString(length) + " bytes, with " + frame.remaining() + " bytes remaining");
         }
         byte[] packed = new byte[length];
         frame.get(packed);

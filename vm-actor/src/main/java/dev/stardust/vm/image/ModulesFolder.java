@@ -24,8 +24,8 @@ import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 
 /**
- * The modules of one kernel on their way into a tar of {@code lib/modules/VERSION} that has modules and depmod's files and
- * nothing else. Equal files give equal tars.
+ * Collects a kernel's modules and writes a reproducible tar of {@code lib/modules/VERSION} that contains only modules
+ * and depmod's files.
  */
 final class ModulesFolder {
     private static final int MAX_FILES = 20_000;
@@ -33,7 +33,7 @@ final class ModulesFolder {
     private static final int MAX_FOLDERS = 64;
     private static final FileTime NO_TIME = FileTime.from(0, TimeUnit.SECONDS);
 
-    /** A name in a tar or a package: where it begins, the version, and the file below. */
+    /** Splits a path in a tar or package into the kernel version and the path below it. */
     private static final Pattern NAME =
             Pattern.compile("(?:usr/)?lib/modules/([0-9A-Za-z][0-9A-Za-z._+~-]{0,99})/(.+)");
 
@@ -45,15 +45,15 @@ final class ModulesFolder {
     private int files;
     private long bytes;
 
-    /** None yet; {@code root} is an empty folder that takes them. */
+    /** Collects modules in {@code root}, an empty directory. */
     ModulesFolder(Path root) {
         this.root = root;
     }
 
     /**
-     * Takes a file of a tree if it is one of modules.
+     * Adds a file if it is a module or one of depmod's files.
      *
-     * @param name from the tree's root, without a slash before it
+     * @param name the path relative to the tree's root
      */
     void add(String name, InputStream content) throws IOException {
         Matcher path = NAME.matcher(name);
@@ -67,7 +67,7 @@ final class ModulesFolder {
         if (versions.size() > MAX_FOLDERS) {
             throw new BadKernelException("there are modules for more than " + MAX_FOLDERS + " kernels");
         }
-        // Each part of the name has been seen not to begin with a dot.
+        // The patterns ensure that no path component starts with a dot.
         Path file = root.resolve("lib/modules").resolve(path.group(1)).resolve(path.group(2));
         Files.createDirectories(file.getParent());
         try (OutputStream out = Files.newOutputStream(file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
@@ -75,7 +75,7 @@ final class ModulesFolder {
             for (int n = content.read(part); n >= 0; n = content.read(part)) {
                 bytes += n;
                 if (bytes > MAX_BYTES) {
-                    throw new BadKernelException("the modules have more than " + MAX_BYTES + " bytes");
+                    throw new BadKernelException("the modules are larger than " + MAX_BYTES + " bytes in total");
                 }
                 out.write(part, 0, n);
             }
@@ -97,12 +97,15 @@ final class ModulesFolder {
         }
     }
 
-    /** A name in a tar without what may stand before it. */
+    /** Strips leading {@code /} and {@code ./} from a tar entry's name. */
     static String normal(String name) {
         return name.replaceFirst("^(\\./|/)+", "");
     }
 
-    /** Takes a folder: one that has {@code lib/modules} in it, or the folder VERSION itself. Links are not followed. */
+    /**
+     * Adds a directory that either contains {@code lib/modules} or is the VERSION directory itself. Links are not
+     * followed.
+     */
     void addFolder(Path folder) throws IOException {
         Path base = folder.toRealPath();
         boolean tree =
@@ -124,10 +127,10 @@ final class ModulesFolder {
     }
 
     /**
-     * Which kernel they are for.
+     * Returns the kernel version that the modules belong to.
      *
-     * @param kernel the kernel's version, empty if it is not known
-     * @throws BadKernelException if there are none for it
+     * @param kernel the kernel's version, empty if unknown
+     * @throws BadKernelException if there are no modules for it
      */
     String version(String kernel) throws BadKernelException {
         if (kernel.isEmpty() && versions.size() == 1) {
@@ -136,9 +139,8 @@ final class ModulesFolder {
         if (!versions.contains(kernel)) {
             throw new BadKernelException(
                     versions.isEmpty()
-                            ? "there are no modules in it: give a folder or tar of lib/modules/VERSION"
-                            : "the modules are for " + String.join(", ", versions) + ", the kernel is "
-                                    + (kernel.isEmpty() ? "of a version that it does not tell" : kernel));
+                            ? "found no kernel modules: specify a directory or tar archive of lib/modules/VERSION"
+                            : "the modules are for " + String.join(", ", versions) + ", but the kernel version is " + (kernel.isEmpty() ? "unknown" : kernel));
         }
         return kernel;
     }
@@ -147,13 +149,13 @@ final class ModulesFolder {
         return versions.isEmpty();
     }
 
-    /** Writes the tar of one version's. A package lacks what depmod makes, so that is made here. */
+    /** Writes the tar for one version. Runs depmod first if its files are missing, as they are in a package. */
     void writeTar(String version, Path tar) throws IOException {
         Path folder = root.resolve("lib/modules").resolve(version);
         if (!Files.exists(folder.resolve("modules.dep"))) {
             Tool.run(
                     "kmod",
-                    "to find which modules need which",
+                    "to compute kernel module dependencies",
                     List.of(Tool.ofSystem("depmod"), "-b", root.toString(), version));
         }
         List<Path> all;

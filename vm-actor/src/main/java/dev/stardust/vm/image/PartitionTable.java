@@ -64,7 +64,7 @@ final class PartitionTable {
         return mbr.get(ENTRIES_AT + entry * ENTRY_BYTES + 4) & 0xff;
     }
 
-    /** A boot sector of something else may have the same signature: then the rest is no table of partitions. */
+    /** Other boot sectors have the same signature, so implausible entries mean that there is no partition table. */
     private static List<Partition> mbr(RawDisk disk, ByteBuffer mbr) {
         String id = String.format(Locale.ROOT, "%08x", mbr.getInt(DISK_ID_AT));
         List<Partition> found = new ArrayList<>();
@@ -98,8 +98,7 @@ final class PartitionTable {
             try {
                 return gpt(disk, disk.sizeBytes() / SECTOR_BYTES - 1);
             } catch (DamagedTableException second) {
-                throw new IOException("its GPT is damaged (" + e.getMessage() + "; the copy at its end: "
-                        + second.getMessage() + ")");
+                throw new IOException("the disk's GPT is damaged (" + e.getMessage() + "; backup GPT: " + second.getMessage() + ")");
             }
         }
     }
@@ -109,23 +108,23 @@ final class PartitionTable {
         ByteBuffer header = disk.read(sector * SECTOR_BYTES, SECTOR_BYTES);
         check(header.getLong(0) == GPT_MAGIC, "it has no header");
         int headerBytes = header.getInt(12);
-        check(headerBytes >= MIN_HEADER_BYTES && headerBytes <= SECTOR_BYTES, "its header is of a wrong size");
+        check(headerBytes >= MIN_HEADER_BYTES && headerBytes <= SECTOR_BYTES, "its header size is invalid");
         int headerCrc = header.getInt(HEADER_CRC_AT);
         header.putInt(HEADER_CRC_AT, 0);
         check(crc(header, headerBytes) == headerCrc, "its header's checksum is wrong");
-        check(header.getLong(SELF_AT) == sector, "its header is of another sector");
+        check(header.getLong(SELF_AT) == sector, "its header names another sector");
         int entryBytes = header.getInt(SIZE_AT);
         int count = header.getInt(COUNT_AT);
         check(
                 entryBytes >= MIN_GPT_ENTRY_BYTES && entryBytes <= MAX_GPT_ENTRY_BYTES && entryBytes % 8 == 0,
-                "its entries are of a wrong size");
+                "its entry size is invalid");
         check(count >= 0 && (long) count * entryBytes <= MAX_TABLE_BYTES, "it has too many entries");
         long table = header.getLong(TABLE_AT);
         check(
                 table >= 0
                         && table <= disk.sizeBytes() / SECTOR_BYTES
                         && disk.has(table * SECTOR_BYTES, (long) count * entryBytes),
-                "its entries are not in the disk");
+                "its entries lie outside the disk");
         ByteBuffer entries = disk.read(table * SECTOR_BYTES, count * entryBytes);
         check(crc(entries, count * entryBytes) == header.getInt(TABLE_CRC_AT), "its entries' checksum is wrong");
         List<Partition> found = new ArrayList<>();
@@ -142,7 +141,7 @@ final class PartitionTable {
         long first = entry.getLong(32);
         long last = entry.getLong(40);
         long sectors = disk.sizeBytes() / SECTOR_BYTES;
-        check(first > 0 && first <= last && last < sectors, "partition " + number + " is not in the disk");
+        check(first > 0 && first <= last && last < sectors, "partition " + number + " lies outside the disk");
         return new Partition(
                 number,
                 first * SECTOR_BYTES,

@@ -8,7 +8,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
-/** A raw disk image that is looked into. */
+/** Reads byte ranges from a raw disk image, with bounds checks. */
 final class RawDisk implements Closeable {
     private final FileChannel file;
     private final long sizeBytes;
@@ -32,7 +32,7 @@ final class RawDisk implements Closeable {
         return sizeBytes;
     }
 
-    /** Whether so many bytes from there on are in the disk. */
+    /** Whether the range lies within the disk. */
     boolean has(long at, long length) {
         return at >= 0 && length >= 0 && at <= sizeBytes && length <= sizeBytes - at;
     }
@@ -40,12 +40,12 @@ final class RawDisk implements Closeable {
     /** Reads bytes that are in the disk, little-endian. */
     ByteBuffer read(long at, int length) throws IOException {
         if (!has(at, length)) {
-            throw new IOException("a disk of " + sizeBytes + " bytes has no " + length + " at " + at);
+            throw new IOException("cannot read " + length + " bytes at offset " + at + ": the disk has only " + sizeBytes + " bytes");
         }
         ByteBuffer bytes = ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
         while (bytes.hasRemaining()) {
             if (file.read(bytes, at + bytes.position()) < 0) {
-                throw new IOException("the disk became smaller while it was read");
+                throw new IOException("the disk image was truncated while it was being read");
             }
         }
         return bytes.flip();

@@ -10,14 +10,17 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Looks for a Linux in a raw disk: in its partitions, or in a file system that is all of it. Nothing is mounted or run. */
+/**
+ * Detects a Linux installation in a raw disk image, with or without partitions. It mounts nothing and runs nothing from
+ * the image.
+ */
 final class SystemFinder {
     private static final int MAX_VOLUMES = 16;
     private static final int MAX_TEXT_BYTES = 1 << 18;
     private static final int MAX_CONFIGURATIONS = 32;
     private static final Pattern PRETTY_NAME = Pattern.compile("(?m)^PRETTY_NAME=[\"']?([^\"'\\p{Cntrl}]{1,80})");
 
-    /** What may stand in a command line. */
+    /** Subvolume names that are safe on a kernel command line. */
     private static final Pattern SUBVOLUME = Pattern.compile("[A-Za-z0-9@._/-]{1,100}");
 
     private final Path folder;
@@ -30,10 +33,10 @@ final class SystemFinder {
     }
 
     /**
-     * A file system that can be looked into, or a subvolume of one.
+     * A readable file system or btrfs subvolume.
      *
-     * @param root where it is, as the kernel's word {@code root=} has it
-     * @param flags more words that the kernel needs to mount it as its root; may be empty
+     * @param root the value for the kernel option {@code root=}
+     * @param flags other kernel options needed to mount it as the root; may be empty
      */
     private record Volume(String root, String type, String flags, VolumeFiles files) {
         Volume(Partition partition, FileSystem type, VolumeFiles files) {
@@ -50,19 +53,19 @@ final class SystemFinder {
     }
 
     /**
-     * Looks into a disk.
+     * Inspects a disk.
      *
      * @param raw the disk
-     * @param folder an empty folder that takes copies of a kernel and an initrd
-     * @throws IOException if it cannot be read, or is damaged; if debugfs of e2fsprogs is missing
+     * @param folder an empty directory for copies of a kernel and an initrd
+     * @throws IOException if the disk is unreadable or damaged, or debugfs (e2fsprogs) is missing
      */
     public static FoundSystem find(Path raw, Path folder) throws IOException {
-        // A path of the user's may have a question mark, which debugfs takes for the beginning of options.
+        // The user's path may contain a question mark, which debugfs treats as the start of options.
         Path disk = Files.createSymbolicLink(folder.resolve("disk"), raw.toAbsolutePath());
         return new SystemFinder(folder, disk).find();
     }
 
-    /** What the file system of a device of a guest is whose first disk this is; empty if that cannot be told. */
+    /** Returns the file system type of a root device on this disk, or empty if it is unknown. */
     public static Optional<String> typeOf(Path raw, String device) throws IOException {
         try (RawDisk disk = RawDisk.open(raw)) {
             for (Partition p : partitions(disk)) {
@@ -120,11 +123,9 @@ final class SystemFinder {
             List<Volume> in = volumes.size() < MAX_VOLUMES ? volumes(p, type) : List.of();
             volumes.addAll(in);
             if (type.type().isEmpty() && p.number() == 0) {
-                notes.add("it has neither a partition table nor a file system that is known here");
+                notes.add("the image has neither a partition table nor a recognized file system");
             } else if (in.isEmpty() && !type.type().isEmpty() && !type.type().equals(FileSystem.FAT)) {
-                notes.add((p.number() == 0 ? "the disk is " : "partition " + p.number() + " is ") + type.type()
-                        + ", which could not be looked into for a kernel: to start it with a kernel of the cluster, import"
-                        + " it with --kernel NAME --root " + p.device());
+                notes.add((p.number() == 0 ? "the disk is " : "partition " + p.number() + " is ") + type.type() + ", which could not be searched for a kernel: to boot it with one of the cluster's kernels," + " import it with --kernel NAME --root " + p.device());
             }
         }
         return volumes;
@@ -151,7 +152,7 @@ final class SystemFinder {
         }
     }
 
-    /** A logical volume has its name from device mapper, and only an initrd of its own system can find it. */
+    /** Logical volumes have device mapper names, so only the image's own initrd can find them. */
     private List<Volume> logical() throws IOException {
         List<Volume> found = new ArrayList<>();
         List<String> devices = GrubVolume.logical(disk);
@@ -188,7 +189,7 @@ final class SystemFinder {
         return List.of(all);
     }
 
-    /** Where kernels may be: in the root's folder boot, or at the top of a partition that is mounted there. */
+    /** Returns where kernels may be: in the root's /boot, or at the top of a separate boot partition. */
     private static List<KernelFinder.Folder> bootFolders(Volume root, List<Volume> volumes) throws IOException {
         List<KernelFinder.Folder> folders = new ArrayList<>();
         folders.add(new KernelFinder.Folder(root.files(), "boot/", root.files().list("")));

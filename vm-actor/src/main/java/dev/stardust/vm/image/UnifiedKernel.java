@@ -11,8 +11,8 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * A unified kernel image: a program for UEFI (PE format) with kernel, initrd and command line as sections of it, as the UAPI group's
- * specification of them has it.
+ * Reads a unified kernel image (UKI): a UEFI executable in PE format whose sections hold a kernel, an initrd and a
+ * command line.
  */
 final class UnifiedKernel {
     static final String KERNEL = ".linux";
@@ -37,7 +37,7 @@ final class UnifiedKernel {
         this.sections = sections;
     }
 
-    /** Reads which sections there are; none of a file that is no such program. */
+    /** Reads the section table. A file that is not a PE executable has no sections. */
     static UnifiedKernel open(Path file) throws IOException {
         Map<String, Range> sections = new HashMap<>();
         try (RawDisk in = RawDisk.open(file)) {
@@ -60,7 +60,7 @@ final class UnifiedKernel {
         byte[] bytes = new byte[NAME_BYTES];
         section.get(0, bytes);
         String name = new String(bytes, StandardCharsets.ISO_8859_1).replace("\0", "");
-        // In memory it may be shorter than in the file, where it is filled up.
+        // Use the smaller size, because sections are padded in the file.
         long length = Math.min(Integer.toUnsignedLong(section.getInt(8)), Integer.toUnsignedLong(section.getInt(16)));
         long at = Integer.toUnsignedLong(section.getInt(20));
         if (length > 0 && in.has(at, length)) {
@@ -92,7 +92,7 @@ final class UnifiedKernel {
             for (long done = 0; done < range.length(); ) {
                 long n = in.transferTo(range.at() + done, range.length() - done, out);
                 if (n <= 0) {
-                    throw new IOException(file + " became shorter while it was read");
+                    throw new IOException(file + " was truncated while it was being read");
                 }
                 done += n;
             }

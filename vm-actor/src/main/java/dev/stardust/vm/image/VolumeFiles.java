@@ -12,21 +12,24 @@ import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Optional;
 
-/** Files of a file system within a disk image, read by a program that never mounts it. Paths begin with no slash. */
+/**
+ * Read-only access to a file system inside a disk image, through an external program and without mounting. Paths have
+ * no leading slash.
+ */
 abstract class VolumeFiles {
-    /** What is in a folder; empty if there is no such folder. */
+    /** Lists a directory. Returns an empty list if it does not exist. */
     abstract List<Entry> list(String path) throws IOException;
 
     /** The file of that path. */
     abstract Optional<Entry> find(String path) throws IOException;
 
-    /** Where a link leads, as far as that can be told. */
+    /** Returns the target of a link, if it can be determined. */
     abstract Optional<String> target(Entry link) throws IOException;
 
-    /** Has a file's content read. */
+    /** Passes a file's content to {@code output}. */
     abstract void read(Entry file, Tool.Output output) throws IOException;
 
-    /** What a name in a folder stands for. */
+    /** The type of a directory entry. */
     enum Kind {
         FOLDER,
         FILE,
@@ -35,9 +38,9 @@ abstract class VolumeFiles {
     }
 
     /**
-     * A name in a folder.
+     * A directory entry.
      *
-     * @param at what its file system finds it by
+     * @param at the implementation's handle for it, such as an inode number
      */
     record Entry(String at, Kind kind, String name, long sizeBytes) {
         boolean isFolder() {
@@ -68,15 +71,14 @@ abstract class VolumeFiles {
             read(file, in -> copy(in, out, file.sizeBytes()));
         }
         if (Files.size(to) != file.sizeBytes()) {
-            throw new IOException("the file " + file.name() + " in it is damaged: it has " + Files.size(to)
-                    + " bytes, not " + file.sizeBytes());
+            throw new IOException("the file " + file.name() + " in the image is damaged: it has " + Files.size(to) + " bytes, not " + file.sizeBytes());
         }
     }
 
     private static void requireSize(Entry file, long maxBytes) throws IOException {
         if (!file.isFile() || file.sizeBytes() > maxBytes) {
             throw new IOException(
-                    "the file " + file.name() + " in it has " + file.sizeBytes() + " bytes, more than " + maxBytes);
+                    "the file " + file.name() + " in the image has " + file.sizeBytes() + " bytes, more than the limit of " + maxBytes);
         }
     }
 
@@ -85,7 +87,7 @@ abstract class VolumeFiles {
         long left = maxBytes;
         for (int n = in.read(part); n >= 0; n = in.read(part)) {
             if (n > left) {
-                throw new IOException("a file in it is longer than it says");
+                throw new IOException("a file in the image is longer than its recorded size");
             }
             out.write(part, 0, n);
             left -= n;

@@ -1,2 +1,5 @@
-/** What is in an image or a kernel's file, and how an image starts; formats of images are in chunk.format. */
+/**
+ * Inspects disk images and kernel files during import, and decides how an image boots. Image file formats are in {@code
+ * dev.stardust.chunk.format}.
+ */
 package dev.stardust.vm.image;

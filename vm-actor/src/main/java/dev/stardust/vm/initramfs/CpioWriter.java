@@ -25,7 +25,7 @@ public final class CpioWriter implements AutoCloseable {
         this.out = out;
     }
 
-    /** Adds a folder of mode 0755; the one it is in comes before it. */
+    /** Adds a directory with mode 0755. Add its parent first. */
     public void folder(String name) throws IOException {
         entry(name, FOLDER | 0755, new byte[0]);
     }

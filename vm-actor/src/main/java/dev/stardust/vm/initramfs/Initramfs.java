@@ -8,18 +8,18 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 
-/** The first root of a guest that its agent boots: docs/internals/formats-agent.md. */
+/** Builds the initramfs that contains the guest agent; see docs/internals/formats-agent.md. */
 public final class Initramfs {
     private static final String AGENT = "/dev/stardust/vm/agent/stardust-agent";
 
     private Initramfs() {}
 
     /**
-     * Writes one for a guest without an initrd of its own: the agent is its init and brings the modules of its kernel that a guest
-     * may need.
+     * Writes an initramfs for an image without its own initrd. It has the agent as init and the kernel modules that a
+     * guest may need.
      *
-     * @param modulesRoot a folder {@code lib/modules/VERSION} of that kernel, or null for one that has everything built in
-     * @param out the archive, replaced if it is there
+     * @param modulesRoot the kernel's {@code lib/modules/VERSION}, or null if everything is built in
+     * @param out the archive, replaced if it exists
      */
     public static void own(Path modulesRoot, Path out) throws IOException {
         try (CpioWriter cpio = new CpioWriter(new BufferedOutputStream(Files.newOutputStream(out)))) {
@@ -43,10 +43,10 @@ public final class Initramfs {
     }
 
     /**
-     * Writes one that comes behind the initrd of an image, which may be compressed and is padded with zeros to a multiple of four bytes: with {@code
-     * rdinit=/stardust-agent} on the command line the agent runs beside what that one starts.
+     * Writes an archive with only the agent, to append to an image's own initrd after padding that to four bytes. With
+     * {@code rdinit=/stardust-agent}, the agent runs alongside the image's init.
      *
-     * @param out the archive, replaced if it is there
+     * @param out the archive, replaced if it exists
      */
     public static void agentOnly(Path out) throws IOException {
         try (CpioWriter cpio = new CpioWriter(new BufferedOutputStream(Files.newOutputStream(out)))) {
@@ -54,11 +54,11 @@ public final class Initramfs {
         }
     }
 
-    /** The agent, a static program. */
+    /** Returns the statically linked agent binary. */
     public static byte[] agent() throws IOException {
         try (InputStream in = Initramfs.class.getResourceAsStream(AGENT)) {
             if (in == null) {
-                throw new IOException("this build has no agent for guests: run ./stardust build");
+                throw new IOException("this build does not include the guest agent: run ./stardust build");
             }
             return in.readAllBytes();
         }

@@ -14,17 +14,17 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * The modules of one kernel: the file of each, which it needs before it, and for what it is, as depmod wrote it (modules.dep,
- * modules.softdep, modules.alias). The folder may be of an image of somebody's: files outside of it are not read.
+ * Reads a kernel's module files, dependencies and aliases from depmod's output (modules.dep, modules.softdep,
+ * modules.alias). The directory may be untrusted, so files outside it are never read.
  */
 public final class KernelModules {
     /** Debian's largest of these files, modules.alias, has 1.5 MB. */
     private static final long MAX_LIST_BYTES = 8L << 20;
 
-    /** It has 30,000 lines. */
+    /** Debian's modules.alias has 30,000 lines. */
     private static final int MAX_LINES = 200_000;
 
-    /** Debian's longest chain has seven. */
+    /** Debian's longest dependency chain has seven modules. */
     private static final int MAX_DEPTH = 64;
 
     private final Path folder;
@@ -40,7 +40,7 @@ public final class KernelModules {
     }
 
     /**
-     * Reads a folder {@code lib/modules/VERSION}.
+     * Reads a {@code lib/modules/VERSION} directory.
      *
      * @throws IOException also if depmod was never run there
      */
@@ -62,7 +62,7 @@ public final class KernelModules {
             return List.of();
         }
         if (Files.size(inFolder(name)) > MAX_LIST_BYTES) {
-            throw new IOException(file + " is larger than a list of modules can be");
+            throw new IOException(file + " is too large for a module list");
         }
         byte[] text = Files.readAllBytes(file);
         int lines = 0;
@@ -70,7 +70,7 @@ public final class KernelModules {
             lines += each == '\n' || each == '\r' ? 1 : 0;
         }
         if (lines > MAX_LINES) {
-            throw new IOException(file + " has more lines than a list of modules can have");
+            throw new IOException(file + " has too many lines for a module list");
         }
         return new String(text, StandardCharsets.UTF_8).lines().toList();
     }
@@ -132,7 +132,7 @@ public final class KernelModules {
         return needs.containsKey(name) && !builtIn.contains(name);
     }
 
-    /** What a module is for: patterns of names of devices, and {@code fs-TYPE}. */
+    /** Returns a module's aliases: device patterns and {@code fs-TYPE}. */
     public List<String> aliases(String name) {
         return List.copyOf(aliases.getOrDefault(name, List.of()));
     }
@@ -159,7 +159,7 @@ public final class KernelModules {
             throw new IOException("the kernel in " + folder + " has no module " + name);
         }
         if (!path.add(name) || path.size() > MAX_DEPTH) {
-            throw new IOException("modules need each other: " + path);
+            throw new IOException("kernel module dependencies are circular or too deep: " + path);
         }
         for (String needed : needs.get(name)) {
             add(needed, order, path);
@@ -175,16 +175,16 @@ public final class KernelModules {
         order.add(name);
     }
 
-    /** The file of a module that is not built in, as it is loaded: not compressed. */
+    /** Returns the decompressed content of a module that is not built in. */
     public byte[] content(String name) throws IOException {
         return ModuleFile.read(inFolder(files.get(name)));
     }
 
-    /** A file of the folder, wherever links lead within it. */
+    /** Resolves a file, rejecting symbolic links that leave the directory. */
     private Path inFolder(String name) throws IOException {
         Path file = folder.resolve(name).toRealPath();
         if (!file.startsWith(folder.toRealPath())) {
-            throw new IOException(name + " leads out of " + folder);
+            throw new IOException(name + " points outside " + folder);
         }
         return file;
     }

@@ -9,7 +9,7 @@ import java.nio.file.Path;
 import java.util.zip.GZIPInputStream;
 import org.tukaani.xz.XZInputStream;
 
-/** The file of a module: an ELF file, which may be compressed. */
+/** Reads a kernel module file, decompressing it if necessary. */
 final class ModuleFile {
     /** Debian's largest module has 9 MB. */
     static final int MAX_BYTES = 64 << 20;

@@ -8,11 +8,12 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * Which modules a guest gets, and when its agent loads them: loading one costs some milliseconds on an emulated processor, so only what the
- * devices and the root need comes before the guest is ready. docs/internals/formats-agent.md has the format.
+ * Selects the kernel modules for the initramfs and decides when the guest agent loads them. Each module costs
+ * milliseconds under emulation, so only those for present devices and the root file system load before the guest is
+ * ready. docs/internals/formats-agent.md has the format.
  *
- * @param files the name that each module's file has in the guest, by the module, in the order in which all could be loaded
- * @param lines of the table
+ * @param files each module's file name in the guest, in a valid load order
+ * @param lines the lines of the table
  */
 record ModuleTable(Map<String, String> files, List<String> lines) {
     /** Drivers, loaded when there is a device for them. */
@@ -29,10 +30,10 @@ record ModuleTable(Map<String, String> files, List<String> lines) {
             "vmw_vsock_virtio_transport",
             "virtiofs");
 
-    /** Loaded when the root is one. */
+    /** Loaded if the root file system has that type. */
     private static final List<String> FILESYSTEMS = List.of("ext4", "xfs", "btrfs", "isofs", "squashfs", "erofs");
 
-    /** Loaded when the guest is ready already: for what it runs, and for devices that are plugged in. */
+    /** Loaded after the guest is ready, for its workload and for hot-plugged devices. */
     private static final List<String> LATER = List.of(
             "button",
             "evdev",
@@ -53,7 +54,7 @@ record ModuleTable(Map<String, String> files, List<String> lines) {
 
     private static final String FILESYSTEM = "fs-";
 
-    /** What the agent takes. */
+    /** The agent's limit. */
     private static final int MAX_PATTERN_CHARACTERS = 200;
 
     /** Those of the wanted modules that the kernel has and that are not built in. */

@@ -1,2 +1,2 @@
-/** What a guest boots from before it has a root: the agent, and modules of its kernel. */
+/** Builds the initramfs from which Linux guests boot: the guest agent and the kernel modules that it loads. */
 package dev.stardust.vm.initramfs;

@@ -2,15 +2,15 @@ package dev.stardust.vm.network;
 
 import java.util.Set;
 
-/** Chooses addresses of guests. */
+/** Allocates IPv4 addresses for guests on the NAT subnet. */
 final class Addresses {
     private Addresses() {}
 
     /**
-     * The wanted address if it is free; else the next free one after the last, so that one that was given back rests as
-     * long as possible: its former holder may still use it.
+     * Returns the wanted address if it is free, otherwise the next free one after {@code last}. Released addresses are
+     * reused as late as possible, because their former owner may still use them.
      *
-     * @param last the address that was given last, or 0
+     * @param last the most recently allocated address, or 0
      * @param wanted an address like 10.213.0.2, or null
      * @throws NetworkException if none is free
      */
@@ -29,8 +29,7 @@ final class Addresses {
                 return address;
             }
         }
-        throw new NetworkException("all " + guests + " addresses of " + subnet + " are in use: give the node a larger"
-                + " subnet for its NAT");
+        throw new NetworkException("all " + guests + " addresses of the NAT subnet " + subnet + " are in use: remove some VMs, or start new ones on another host");
     }
 
     private static boolean isGuest(Subnet subnet, int address) {

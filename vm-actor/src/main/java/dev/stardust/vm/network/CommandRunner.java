@@ -2,20 +2,20 @@ package dev.stardust.vm.network;
 
 import java.util.List;
 
-/** Runs programs of the host. */
+/** Runs the host's network tools, such as ip and nft. */
 @FunctionalInterface
 public interface CommandRunner {
     /**
-     * Runs a program to its end.
+     * Runs a program and waits for it to exit.
      *
-     * @param command its name and arguments; no shell sees them
-     * @param input what it reads from its standard input
-     * @return what it wrote to its standard output
-     * @throws NetworkException if it cannot be run, fails, or takes too long
+     * @param command its name and arguments; no shell is involved
+     * @param input its standard input
+     * @return its standard output
+     * @throws NetworkException if it cannot be started, fails or times out
      */
     String run(List<String> command, String input);
 
-    /** As {@link #run(List, String)}, with nothing to read. */
+    /** Runs a program with empty input. */
     default String run(String... command) {
         return run(List.of(command), "");
     }

@@ -12,10 +12,11 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * The DHCP and name server of the guests behind NAT: dnsmasq, bound to the bridge alone. It knows each guest by its
- * address and answers nobody else. It goes on while its node is away, and the next node process finds it by its pid file.
+ * Manages the dnsmasq process that provides DHCP and DNS to guests behind NAT. It listens only on the bridge and leases
+ * only to known MAC addresses. It keeps running while the node is down, and the next node process finds it by its pid
+ * file.
  *
- * <p>Why a server: a distribution's image asks by DHCP, and few kernels still read an address from the command line.
+ * <p>DHCP is needed because distribution images expect it, and few kernels still read an address from the command line.
  */
 final class Dnsmasq {
     private final Path folder;
@@ -23,9 +24,9 @@ final class Dnsmasq {
     private final CommandRunner runner;
 
     /**
-     * Makes one.
+     * Creates the manager without starting dnsmasq.
      *
-     * @param folder its own, below which it keeps its files; made when needed
+     * @param folder the directory for its files, created on demand
      */
     Dnsmasq(Path folder, String bridge, CommandRunner runner) {
         this.folder = folder;
@@ -41,7 +42,7 @@ final class Dnsmasq {
         return folder.resolve("pid");
     }
 
-    /** Without a file of leases: an address follows from the guest's, and a renewal is granted by that alone. */
+    /** No lease file is needed, because each MAC address has a static IP address. */
     static List<String> command(Path folder, String bridge, Subnet subnet) {
         return List.of(
                 "dnsmasq",
@@ -73,7 +74,7 @@ final class Dnsmasq {
         return text.toString();
     }
 
-    /** Serves these guests from now on. */
+    /** Starts or reloads dnsmasq for these guests. */
     void serve(Subnet subnet, List<GuestNic> nics) {
         writeHosts(hosts(nics));
         List<String> command = command(folder, bridge, subnet);
@@ -91,18 +92,18 @@ final class Dnsmasq {
             if (!Files.isDirectory(folder)) {
                 Files.createDirectory(folder);
             }
-            // The server gives up root before it reads, whatever the node's umask.
+            // dnsmasq drops root before it reads these files, so they must be readable regardless of the umask.
             Files.setPosixFilePermissions(folder, PosixFilePermissions.fromString("rwxr-xr-x"));
             Path beside = folder.resolve("hosts.new");
             Files.writeString(beside, text, StandardCharsets.US_ASCII);
             Files.setPosixFilePermissions(beside, PosixFilePermissions.fromString("rw-r--r--"));
             Files.move(beside, hostsFile(), StandardCopyOption.ATOMIC_MOVE);
         } catch (IOException e) {
-            throw new NetworkException("cannot write the guests' addresses below " + folder + ": " + e.getMessage(), e);
+            throw new NetworkException("cannot write the DHCP hosts file in " + folder + ": " + e.getMessage(), e);
         }
     }
 
-    /** Ends the server, if there is one, and removes its files. */
+    /** Stops dnsmasq if it is running, and removes its files. */
     void stop() {
         running().ifPresent(PidFile::end);
         try {

@@ -6,7 +6,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** What the host's firewall was found to do to guests on each bridge. */
+/** Caches, per bridge, whether the host's firewall blocks guest traffic, and logs a warning when it does. */
 final class FirewallNotes {
     private static final Logger LOG = LoggerFactory.getLogger(FirewallNotes.class);
     private static final long ASK_AGAIN_NS = 60_000_000_000L;
@@ -21,10 +21,9 @@ final class FirewallNotes {
     }
 
     /**
-     * Looks at the rules: at most once a minute, but always if something was wrong, which may have been mended.
+     * Checks the firewall rules at most once a minute, or every time while a problem is known.
      *
-     * @param nat whether guests there are behind NAT; else they are neighbours, between whom a firewall is only with
-     *     br_netfilter
+     * @param nat whether the bridge is the NAT bridge; on other bridges the firewall applies only with br_netfilter
      */
     void look(String bridge, boolean nat) {
         Note last = notes.get(bridge);
@@ -48,7 +47,7 @@ final class FirewallNotes {
         }
     }
 
-    /** What is wrong there, with what mends it, or nothing. */
+    /** Returns the known problem on a bridge and how to fix it, or an empty string. */
     String of(String bridge) {
         Note note = notes.get(bridge);
         return note == null ? "" : note.complaint();

@@ -3,16 +3,16 @@ package dev.stardust.vm.network;
 import java.util.List;
 
 /**
- * A network interface of a VM as the host made it.
+ * A VM's network interface, as set up on its host.
  *
- * @param index which of the VM's interfaces, from 0
- * @param tap name of the tap that the VMM opens, or null if it connects to a socket
- * @param socket path of the socket that the VMM connects to, or null if there is a tap
- * @param bridge the bridge that the tap is a port of, or null
- * @param mac the guest's address
- * @param address the guest's IPv4 address with its prefix like 10.213.0.2/20, which DHCP gives it, or null if others do
- * @param gateway the host's address there, which is also a name server, or null
- * @param ports ports of the host that lead to it
+ * @param index the position among the VM's interfaces, from 0
+ * @param tap the tap that the VMM opens, or null with passt
+ * @param socket the passt socket that the VMM connects to, or null with a tap
+ * @param bridge the tap's bridge, or null
+ * @param mac the guest's MAC address
+ * @param address the guest's IPv4 address and prefix, like 10.213.0.2/20; null if an external network assigns it
+ * @param gateway the gateway and name server address, or null
+ * @param ports published host ports
  */
 public record GuestNic(
         String vm,
@@ -29,14 +29,14 @@ public record GuestNic(
         ports = List.copyOf(ports);
     }
 
-    /** Whether it is on the node's own bridge, behind the host's address. */
+    /** Whether the interface is on the node's NAT bridge. */
     boolean behindNat() {
         return address != null && socket == null;
     }
 
     /**
-     * The address of the host's end. A bridge without an address of its own takes the lowest of its ports': a tap must not
-     * change, as it comes and goes, whom the guests hold for their gateway.
+     * Returns a high MAC address for the tap. A bridge without its own address uses the lowest of its ports, and adding
+     * or removing a tap must not change the address of the guests' gateway.
      */
     String tapMac() {
         return "fe" + mac.substring(2);

@@ -7,14 +7,14 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 
-/** Interfaces of the host by name, all of one kind, as {@code ip -json -details link show} tells them. */
+/** The host's network interfaces of one type, by name, parsed from {@code ip -json -details link show}. */
 record HostLinks(Map<String, Link> byName) {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /**
      * An interface.
      *
-     * @param alias what somebody noted at it, or empty
+     * @param alias its ifalias, or empty
      */
     record Link(String mac, String alias) {}
 
@@ -29,7 +29,7 @@ record HostLinks(Map<String, Link> byName) {
                                 link.path("ifalias").asText()));
             }
         } catch (JsonProcessingException e) {
-            throw new NetworkException("cannot read the interfaces that ip tells: " + e.getOriginalMessage(), e);
+            throw new NetworkException("cannot parse the output of 'ip link show': " + e.getOriginalMessage(), e);
         }
         return new HostLinks(links);
     }

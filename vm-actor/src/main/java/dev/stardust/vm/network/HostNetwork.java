@@ -14,10 +14,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The networks of a node's VMs. Calls run programs and wait for them: never on a dispatcher's thread.
+ * Creates and removes the host side of VM networks: taps, the NAT bridge, nftables rules and passt processes. Its
+ * methods run external programs and block, so never call them on an actor dispatcher.
  *
- * <p>What it makes is noted before and forgotten after, and has names of this node alone; so whatever a killed node left
- * is found at the next start. Nothing else is ever touched.
+ * <p>Each resource has a node-specific name and is recorded in a state file from before its creation until after its
+ * removal. A restarted node can therefore clean up after a crash without touching anything else.
  */
 public final class HostNetwork implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HostNetwork.class);
@@ -32,15 +33,15 @@ public final class HostNetwork implements AutoCloseable {
     private final String tapPrefix;
     private volatile NetworkState state;
 
-    /** Whether bridge and rules are there as this process made them. */
+    /** Whether this process has set up the NAT bridge and its rules. */
     private boolean natMade;
 
-    /** Whether this process sees to it that they stay. */
+    /** Whether this process restores the rules if they are deleted. */
     private boolean kept;
 
     private RulesGuard guard;
 
-    /** Knows what its state file knows; {@link #recover} comes first. */
+    /** Loads the state file. Call {@link #recover} before any other method. */
     public HostNetwork(NetworkSettings settings, CommandRunner runner) {
         this.settings = settings;
         this.runner = runner;
@@ -51,9 +52,9 @@ public final class HostNetwork implements AutoCloseable {
     }
 
     /**
-     * Sees to it from now on that rules of guests behind NAT stay, and looks whether the host's firewall lets guests work.
+     * Starts restoring deleted NAT rules, and checking whether the host's firewall blocks guests.
      *
-     * @param nat whether there will be guests behind NAT: then it looks at once
+     * @param nat whether guests will use NAT; the firewall is then checked immediately
      */
     public synchronized void keep(boolean nat) {
         kept = settings.passtFolder() == null;
@@ -65,7 +66,7 @@ public final class HostNetwork implements AutoCloseable {
         }
     }
 
-    /** What keeps a VM's networks from working, as far as the host knows, or nothing. Waits for nothing. */
+    /** Returns a known firewall problem for a VM's networks, or an empty string. Does not block. */
     public String complaint(String vm) {
         return state.nics().stream()
                 .filter(nic -> nic.vm().equals(vm) && nic.bridge() != null)
@@ -86,19 +87,18 @@ public final class HostNetwork implements AutoCloseable {
         try {
             if (!state.behindNat().isEmpty() && !nat.hasRules()) {
                 nat.installRules(Subnet.parse(state.subnet()), state.behindNat());
-                LOG.warn("somebody removed the firewall rules of this node's networks, as 'nft flush ruleset' does:"
-                        + " they are back");
+                LOG.warn("restored this node's NAT firewall rules, which had been deleted, for example by 'nft flush" + " ruleset'");
             }
         } catch (NetworkException e) {
-            LOG.warn("cannot put the firewall rules of this node's networks back: {}", e.getMessage());
+            LOG.warn("cannot restore this node's NAT firewall rules: {}", e.getMessage());
         }
     }
 
     /**
-     * Takes up what an earlier process of this node left: goes on with the networks of VMs that still run and removes
-     * the others. Runs no program on a node that never had a network.
+     * Adopts the networks of VMs that survived a node restart, and removes the others. Runs no program if the node
+     * never had a network.
      *
-     * @param running names of the VMs that run
+     * @param running the names of the running VMs
      */
     public synchronized void recover(Set<String> running) {
         if (state.nics().isEmpty() && state.subnet() == null) {
@@ -121,22 +121,22 @@ public final class HostNetwork implements AutoCloseable {
     }
 
     private void openPortsAgain(GuestNic nic) {
-        ports.open(nic, false); // Its VM runs.
+        ports.open(nic, false); // The VM is already running, so a failure is only logged.
     }
 
     /**
-     * Gives a VM an interface; one that it has already is told again.
+     * Creates an interface for a VM, or returns the existing one.
      *
-     * @param index which of the VM's interfaces
-     * @param wantedAddress an IPv4 address that a guest that was moved here has, or null; it is given if it is free
-     * @throws NetworkException telling what to do; nothing is left behind then
+     * @param index the position among the VM's interfaces
+     * @param wantedAddress the IPv4 address of a migrated guest, which is reused if it is free; or null
+     * @throws NetworkException with advice for the user; nothing is left behind
      */
     public synchronized GuestNic attach(String vm, int index, NicSpec spec, String wantedAddress) {
         Optional<GuestNic> known =
                 state.nics().stream().filter(isNic(vm, index)).findFirst();
         if (known.isPresent()) {
             if (known.get().socket() != null) {
-                startPasst(known.get()); // The one before ended with the machine before.
+                startPasst(known.get()); // The previous passt exited with the previous machine.
             } else if (known.get().behindNat()) {
                 openPortsAgain(known.get());
             }
@@ -152,8 +152,7 @@ public final class HostNetwork implements AutoCloseable {
         }
         HostLinks bridges = HostLinks.bridges(runner);
         if (spec.bridge() != null && !bridges.has(spec.bridge())) {
-            throw new NetworkException("there is no bridge " + spec.bridge()
-                    + " on this host: make it with 'ip link add " + spec.bridge() + " type bridge', or use nat");
+            throw new NetworkException("there is no bridge " + spec.bridge() + " on this host: create it with 'ip link add " + spec.bridge() + " type bridge', or use a nat network");
         }
         GuestNic nic = spec.bridge() == null ? natNic(vm, index, spec, wantedAddress) : bridgedNic(vm, index, spec);
         note(state.with(nic));
@@ -165,7 +164,7 @@ public final class HostNetwork implements AutoCloseable {
                 firewall.look(nic.bridge(), nic.behindNat());
             }
             requireTaps(TUN);
-            // Workers have no capabilities, and some kernels let them open only a tap that is their user's.
+            // Workers have no capabilities, and some kernels let them open only a tap that their user owns.
             runner.run(
                     List.of("ip", "-batch", "-"),
                     "tuntap add dev " + nic.tap() + " mode tap vnet_hdr user " + ProcessUser.id() + "\nlink set dev "
@@ -174,7 +173,7 @@ public final class HostNetwork implements AutoCloseable {
             ports.open(nic, true);
             return nic;
         } catch (NetworkException e) {
-            natMade = false; // Perhaps somebody removed it; it is made anew for the next.
+            natMade = false; // The bridge may have been deleted, so recreate it for the next VM.
             try {
                 remove(isNic(vm, index));
             } catch (NetworkException again) {
@@ -187,8 +186,7 @@ public final class HostNetwork implements AutoCloseable {
     static void requireTaps(Path device) {
         if (!Files.exists(device)) {
             throw new NetworkException(
-                    "there is no " + device + ", which networks of VMs need: load it with 'modprobe tun'"
-                            + " (a container must be given the device), or start the node with --nat passt");
+                    "VM networks need " + device + ", which does not exist: run 'modprobe tun' (in a container, pass the device in), or start" + " the node with --nat passt");
         }
     }
 
@@ -201,7 +199,7 @@ public final class HostNetwork implements AutoCloseable {
         }
     }
 
-    /** Takes all interfaces of a VM away; the last one behind NAT takes bridge and rules with it. */
+    /** Removes all interfaces of a VM. Removing the last NAT interface also removes the bridge and its rules. */
     public synchronized void detach(String vm) {
         Predicate<GuestNic> ofVm = nic -> nic.vm().equals(vm);
         if (state.nics().stream().anyMatch(ofVm)) {
@@ -209,12 +207,12 @@ public final class HostNetwork implements AutoCloseable {
         }
     }
 
-    /** Interfaces of all VMs; waits for nothing. */
+    /** Returns the interfaces of all VMs. Does not block. */
     public List<GuestNic> nics() {
         return state.nics();
     }
 
-    /** Programs that run for a VM's interfaces alone. */
+    /** Returns the passt processes of a VM. */
     public List<ProcessHandle> programs(String vm) {
         return state.nics().stream()
                 .filter(nic -> nic.vm().equals(vm) && nic.socket() != null)
@@ -258,12 +256,12 @@ public final class HostNetwork implements AutoCloseable {
         return HostLinks.taps(runner).names().stream().filter(name -> name.startsWith(tapPrefix));
     }
 
-    /** Deletes those that are there. */
+    /** Deletes those of the taps that exist. */
     private void deleteTaps(List<String> taps) {
         try {
             deleteAll(taps);
         } catch (NetworkException e) {
-            // Some were gone already; all of a host are listed only then.
+            // Some were already gone. Listing all taps is slow, so it is done only now.
             deleteAll(tapsOnHost().filter(taps::contains).toList());
         }
     }
@@ -316,12 +314,11 @@ public final class HostNetwork implements AutoCloseable {
     private void requireFree(NicSpec spec) {
         for (GuestNic other : state.nics()) {
             if (other.mac().equals(spec.mac())) {
-                throw new NetworkException("VM " + other.vm() + " has the address " + spec.mac() + ": give another");
+                throw new NetworkException("VM " + other.vm() + " already has the MAC address " + spec.mac() + ": choose another");
             }
             for (PortForward taken : other.ports()) {
                 if (spec.ports().stream().anyMatch(taken::collides)) {
-                    throw new NetworkException("port " + taken.hostPort() + " of this host leads to VM " + other.vm()
-                            + " already: give another");
+                    throw new NetworkException("port " + taken.hostPort() + " of this host is already published for VM " + other.vm() + ": choose another port");
                 }
             }
         }
@@ -331,7 +328,7 @@ public final class HostNetwork implements AutoCloseable {
         return nic -> nic.vm().equals(vm) && nic.index() == index;
     }
 
-    /** Ends what this process does for the networks; what it made stays for the VMs that run on. */
+    /** Stops the port relays and the rule monitor. Interfaces and rules stay in place for running VMs. */
     @Override
     public synchronized void close() {
         kept = false;

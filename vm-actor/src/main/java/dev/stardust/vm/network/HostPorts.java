@@ -14,10 +14,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Ports at the host's loopback addresses that lead to guests on the node's bridge.
+ * Relays published ports from the host's loopback addresses to guests on the NAT bridge, in user space.
  *
- * <p>Why by this process: the kernel passes such packets on only with {@code route_localnet}, which also lets guests reach
- * what listens on the host's loopback alone as soon as somebody flushes the rules that would forbid it.
+ * <p>The kernel forwards loopback traffic only with {@code route_localnet}. That setting would expose the host's
+ * loopback services to guests whenever the firewall rules are flushed.
  */
 final class HostPorts implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HostPorts.class);
@@ -27,10 +27,11 @@ final class HostPorts implements AutoCloseable {
     private final Map<GuestNic, List<Closeable>> relays = new HashMap<>();
 
     /**
-     * Opens those of a guest.
+     * Opens the ports of one interface.
      *
-     * @param all whether one that was asked for with this very address must be had; others are only logged
-     * @throws NetworkException if it cannot; none is open then
+     * @param all whether failing to open a port with an explicit address is an error; other failures are only
+     *     logged
+     * @throws NetworkException on such an error; no port stays open
      */
     synchronized void open(GuestNic nic, boolean all) {
         if (relays.containsKey(nic)) {
@@ -46,17 +47,16 @@ final class HostPorts implements AutoCloseable {
                     InetSocketAddress guest = new InetSocketAddress(Subnet.text(nic.ip()), port.guestPort());
                     opened.add(port.isUdp() ? new UdpRelay(at, guest) : new TcpRelay(at, guest));
                 } else if (NetworkInterface.getByInetAddress(InetAddress.getByName(address)) == null) {
-                    // Rules of the kernel lead from there, and take any.
+                    // nftables forwards these ports and would accept any address, so validate it here.
                     throw new SocketException("this host has no such address");
                 }
             } catch (IOException e) {
-                String what = "port " + port.hostPort() + " at " + address + " cannot lead to VM " + nic.vm() + ": "
-                        + e.getMessage();
+                String what = "cannot publish port " + port.hostPort() + " at " + address + " for VM " + nic.vm() + ": " + e.getMessage();
                 if (all && port.address() != null) {
                     close(nic);
-                    throw new NetworkException(what + ": give another, or end what uses it", e);
+                    throw new NetworkException(what + ": choose another port or address, or stop the program that uses it", e);
                 }
-                LOG.warn("{}; its other ports do", what);
+                LOG.warn("{}; the VM's other ports are not affected", what);
             }
         }
     }
@@ -77,14 +77,14 @@ final class HostPorts implements AutoCloseable {
         List.copyOf(relays.keySet()).forEach(this::close);
     }
 
-    /** One of a relay. */
+    /** Creates a relay thread. */
     static Thread thread(Runnable work) {
         Thread thread = new Thread(null, work, "port-relay", STACK_BYTES);
         thread.setDaemon(true);
         return thread;
     }
 
-    /** After a fault, lest a lasting one takes a processor. */
+    /** Sleeps after an error, so that a persistent error does not cause a busy loop. */
     static void rest() {
         try {
             Thread.sleep(REST_MS);

@@ -7,7 +7,9 @@ import java.util.HexFormat;
 import java.util.Set;
 import java.util.regex.Pattern;
 
-/** Names and addresses of interfaces that follow from the node, so that each node knows its own after a crash. */
+/**
+ * Derives tap names and MAC addresses from the node id, so that a node can identify its own interfaces after a crash.
+ */
 final class InterfaceNames {
     /** IFNAMSIZ of {@code <linux/if.h>} is 16 with the final NUL. */
     static final int MAX_LENGTH = 15;
@@ -19,16 +21,15 @@ final class InterfaceNames {
 
     private InterfaceNames() {}
 
-    /** Checks a name that an interface of ours, or a bridge that is ours to use, may have. */
+    /** Validates the name of an interface or bridge. */
     static String requireName(String name) {
         if (!NAME.matcher(name).matches()) {
-            throw new IllegalArgumentException("'" + name + "' is no name of an interface: a letter and up to 14 of"
-                    + " a-z, A-Z, 0-9, '_' and '-'");
+            throw new IllegalArgumentException("'" + name + "' is not a valid interface name: use a letter followed by up to 14 letters, digits, '_' or '-'");
         }
         return name;
     }
 
-    /** What the names of all taps of a node begin with; no other node's do. */
+    /** Returns the node's unique prefix for tap names. */
     static String tapPrefix(String nodeId) {
         return "sd" + Sha256.of(nodeId).substring(0, NODE_DIGITS) + "t";
     }
@@ -40,10 +41,10 @@ final class InterfaceNames {
                 return prefix + i;
             }
         }
-        throw new NetworkException("this node has " + MAX_TAPS + " taps already");
+        throw new NetworkException("this node has reached its limit of " + MAX_TAPS + " tap interfaces");
     }
 
-    /** An address of a guest's interface, locally administered (IEEE 802), the same each time. */
+    /** Returns a deterministic, locally administered MAC address for a guest interface. */
     static String mac(String nodeId, String vm, int index) {
         byte[] bytes = Arrays.copyOf(sha256(nodeId + "/" + vm + "/" + index), MAC_BYTES);
         bytes[0] = (byte) ((bytes[0] & 0xfc) | 2);

@@ -2,9 +2,11 @@ package dev.stardust.vm.network;
 
 import java.util.List;
 
-/** The bridge, rules and address server that all guests behind NAT share. Each step may be repeated. */
+/**
+ * Manages the bridge, nftables rules and DHCP server that all guests behind NAT share. Every operation is idempotent.
+ */
 final class NatNetwork {
-    /** The host's address on every such bridge, so that a guest that was moved finds its gateway where it was. */
+    /** The bridge's MAC address on every host, so that a migrated guest's ARP entry for its gateway stays valid. */
     static final String GATEWAY_MAC = "02:53:44:00:00:01";
 
     private static final String FORWARDING = "net.ipv4.ip_forward";
@@ -21,34 +23,33 @@ final class NatNetwork {
         alias = "stardust:" + settings.nodeId();
     }
 
-    /** The subnet that is to be used. */
+    /** Returns the configured subnet, or picks an unused one. */
     Subnet chooseSubnet() {
         return settings.subnet() != null
                 ? settings.subnet()
                 : SubnetChoice.choose(runner.run("ip", "-json", "-4", "route", "show", "table", "all"));
     }
 
-    /** What the host does now with packets that are not its own: 1 for passing them on. */
+    /** Returns the current value of {@code net.ipv4.ip_forward}. */
     String forwarding() {
         return runner.run("sysctl", "-n", FORWARDING).strip();
     }
 
     /**
-     * Makes bridge and rules, or brings them to what they should be.
+     * Creates or repairs the bridge and its rules.
      *
-     * @throws NetworkException if the bridge's name is taken by somebody else
+     * @throws NetworkException if a bridge of that name belongs to someone else
      */
     void make(HostLinks bridges, Subnet subnet, List<GuestNic> nics) {
         String bridge = settings.bridge();
         boolean present = bridges.has(bridge);
         if (present && !isOurs(bridges.link(bridge))) {
-            throw new NetworkException("there is a bridge " + bridge + " that this node did not make: give the node"
-                    + " another name for its bridge, or remove it with 'ip link delete " + bridge + "'");
+            throw new NetworkException("a bridge named " + bridge + " exists, but this node did not create it: configure another bridge name for the node, or" + " remove the bridge with 'ip link delete " + bridge + "'");
         }
         if (!present) {
             runner.run("ip", "link", "add", "name", bridge, "address", GATEWAY_MAC, "type", "bridge");
         }
-        // A guest that advertises itself as a router of IPv6 must not become the host's.
+        // Prevents a guest from becoming the host's IPv6 router by sending router advertisements.
         runner.run("sysctl", "-q", "-e", "-w", "net.ipv6.conf." + bridge + ".disable_ipv6=1");
         String address = Subnet.text(subnet.gateway()) + "/" + subnet.prefixLength();
         runner.run(
@@ -63,9 +64,9 @@ final class NatNetwork {
     }
 
     /**
-     * Tells the address server about these guests; the bridge is there.
+     * Updates the DHCP server for these guests. The bridge must exist.
      *
-     * @param rules whether the rules are to be brought to them too
+     * @param rules whether to update the nftables rules too
      */
     void update(Subnet subnet, List<GuestNic> nics, boolean rules) {
         if (rules) {
@@ -76,7 +77,7 @@ final class NatNetwork {
         }
     }
 
-    /** Connections go on: the kernel knows them apart from the rules. */
+    /** Existing connections survive, because connection tracking is independent of the rules. */
     void installRules(Subnet subnet, List<GuestNic> nics) {
         runner.run(List.of("nft", "-f", "-"), NatRules.install(settings.bridge(), subnet, nics));
     }
@@ -96,7 +97,7 @@ final class NatNetwork {
         dnsmasq.stop();
         runner.run(List.of("nft", "-f", "-"), NatRules.remove(bridge));
         if (present) {
-            // Without the bridge, as after a reboot, forwarding is no more what we made it.
+            // If the bridge is gone, as after a reboot, the current forwarding setting is not ours to restore.
             if (!forwardingBefore.equals("1")) {
                 runner.run("sysctl", "-q", "-w", FORWARDING + "=" + forwardingBefore);
             }
@@ -104,7 +105,7 @@ final class NatNetwork {
         }
     }
 
-    /** The alias comes a moment after the bridge; a crash between the two leaves one with our address and no alias. */
+    /** A crash just after the bridge was created leaves it with our MAC address but no alias. */
     private boolean isOurs(HostLinks.Link link) {
         return link.alias().equals(alias)
                 || (link.alias().isEmpty() && link.mac().equals(GATEWAY_MAC));

@@ -3,9 +3,8 @@ package dev.stardust.vm.network;
 import java.util.List;
 
 /**
- * The nftables table of a node's NAT, as a script for {@code nft -f} that puts all of it in the place of what was there,
- * at once. Guests reach what the host reaches, under its address; nobody outside reaches them but by a forwarded port;
- * the host itself reaches all of them.
+ * Generates the {@code nft -f} script that atomically replaces a node's NAT table. Guests can reach whatever the host
+ * can reach, masqueraded as the host. The host can reach all guests, and other machines can reach only published ports.
  */
 final class NatRules {
     private NatRules() {}
@@ -62,7 +61,7 @@ final class NatRules {
         for (GuestNic nic : nics) {
             for (PortForward port : nic.ports()) {
                 if (port.onlyLoopback()) {
-                    continue; // The kernel could not take an answer from elsewhere: see HostPorts.
+                    continue; // The kernel cannot forward loopback traffic safely; see HostPorts.
                 }
                 text.append("    ip daddr ")
                         .append(port.everywhere() ? "!= 127.0.0.0/8 fib daddr type local" : port.address())
@@ -80,7 +79,7 @@ final class NatRules {
         return text.toString();
     }
 
-    /** Removes the table, also if there is none: it is made before. */
+    /** Returns a script that deletes the table. It declares the table first, so that it also works if there is none. */
     static String remove(String bridge) {
         return "table ip " + table(bridge) + " {\n}\ndelete table ip " + table(bridge) + "\n";
     }

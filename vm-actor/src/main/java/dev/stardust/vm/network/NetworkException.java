@@ -1,6 +1,6 @@
 package dev.stardust.vm.network;
 
-/** A network of the host could not be made or removed; the text says what to do. */
+/** Thrown when the host side of a VM network cannot be created or removed. The message tells the user what to do. */
 public final class NetworkException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -10,13 +10,13 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * What a node made of networks, kept in a file that is written before something is made and after it is removed; the
- * layout is in {@code docs/formats.md}.
+ * The persistent record of the network resources that a node has created. The file is written before a resource is
+ * created and after it is removed.
  *
- * @param subnet the guests behind NAT, or null while there are none
- * @param forwardingBefore what {@code net.ipv4.ip_forward} was before the first of them, or null
- * @param lastAddress the address that was given last, so that one that is free again rests a while
- * @param nics interfaces of all VMs
+ * @param subnet the NAT subnet, or null while no guest uses NAT
+ * @param forwardingBefore the value of {@code net.ipv4.ip_forward} before NAT was set up, or null
+ * @param lastAddress the most recently allocated address, so that released addresses are reused late
+ * @param nics the interfaces of all VMs
  */
 record NetworkState(String subnet, String forwardingBefore, int lastAddress, List<GuestNic> nics) {
     private static final String KIND = "stardust-network";
@@ -39,7 +39,7 @@ record NetworkState(String subnet, String forwardingBefore, int lastAddress, Lis
         try {
             SealedJson.write(file, KIND, VERSION, this);
         } catch (IOException e) {
-            throw new NetworkException("cannot note the networks in " + file + ": " + e.getMessage(), e);
+            throw new NetworkException("cannot save the network state to " + file + ": " + e.getMessage(), e);
         }
     }
 

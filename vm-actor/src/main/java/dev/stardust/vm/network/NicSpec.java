@@ -4,15 +4,15 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * What a VM's network is to be.
+ * The requested configuration of one VM network interface.
  *
- * @param bridge an existing bridge of the host that the guest is to be on, or null to be behind the host's own address
- * @param mac the guest's address like 02:53:44:00:01:02, or null for one that follows from node and VM
- * @param mtu most bytes of an IP packet
- * @param ports ports of the host that lead to the guest; none with a bridge, where it has an address of its own
+ * @param bridge an existing host bridge to attach to, or null for NAT
+ * @param mac a MAC address like 02:53:44:00:01:02, or null to derive one from the node and the VM
+ * @param mtu the MTU in bytes
+ * @param ports published host ports; must be empty with a bridge
  */
 public record NicSpec(String bridge, String mac, int mtu, List<PortForward> ports) {
-    /** What most networks have. */
+    /** The standard Ethernet MTU. */
     public static final int DEFAULT_MTU = 1500;
 
     private static final Pattern MAC = Pattern.compile("[0-9a-f][02468ace](:[0-9a-f]{2}){5}");
@@ -26,17 +26,17 @@ public record NicSpec(String bridge, String mac, int mtu, List<PortForward> port
         }
         if (mac != null && !MAC.matcher(mac).matches()) {
             throw new IllegalArgumentException(
-                    "the address '" + mac + "' is not like 02:53:44:00:01:02, lower case, its first byte even");
+                    "invalid MAC address '" + mac + "': use lower case and an even first byte, like 02:53:44:00:01:02");
         }
         if (mtu < MIN_MTU || mtu > MAX_MTU) {
-            throw new IllegalArgumentException("an MTU of " + mtu + ": give " + MIN_MTU + " to " + MAX_MTU);
+            throw new IllegalArgumentException("invalid MTU " + mtu + ": expected " + MIN_MTU + " to " + MAX_MTU);
         }
         if (bridge != null && !ports.isEmpty()) {
-            throw new IllegalArgumentException("ports are only forwarded to guests without a bridge");
+            throw new IllegalArgumentException("ports can be published only on a nat network, not on a bridge");
         }
     }
 
-    /** A network behind the host's own address. */
+    /** Returns a NAT interface with default settings. */
     public static NicSpec nat() {
         return new NicSpec(null, null, DEFAULT_MTU, List.of());
     }

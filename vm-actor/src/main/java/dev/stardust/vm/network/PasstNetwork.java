@@ -10,24 +10,24 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Guests behind NAT where the node has no rights to make networks: a passt(1) for each interface, which passes frames of
- * a unix socket on as ordinary sockets of its user, and gives the guest its address by DHCP. It goes on while its node is
- * away and ends with the machine that is connected to it.
+ * Provides NAT without root privileges by running one passt(1) process per guest interface. passt translates the
+ * guest's Ethernet frames into ordinary sockets and serves DHCP. It keeps running while the node is down and exits with
+ * its VM.
  *
- * <p>Guests do not see each other, nor what listens on the host's loopback address alone.
+ * <p>Guests cannot reach each other or the host's loopback services.
  */
 final class PasstNetwork {
     private static final Subnet SUBNET = Subnet.parse("10.213.0.0/20");
 
-    /** There where the kernel enforces profiles. */
+    /** Exists if the kernel has AppArmor enabled. */
     private static final Path APPARMOR = Path.of("/sys/kernel/security/apparmor");
 
     private PasstNetwork() {}
 
     /**
-     * An interface that is to be started. Each guest is alone in its subnet, so that any address is free.
+     * Describes a new interface. Each guest has a private subnet, so any address is available.
      *
-     * @param folder where sockets and pid files are; made when needed
+     * @param folder the directory for sockets and pid files, created on demand
      */
     static GuestNic nic(Path folder, String vm, int index, NicSpec spec, String mac, String wantedAddress) {
         String address = wantedAddress == null ? Subnet.text(SUBNET.gateway() + 1) : wantedAddress;
@@ -44,14 +44,14 @@ final class PasstNetwork {
                 spec.ports());
     }
 
-    /** Starts its passt, in place of one that is left; it listens when this returns. */
+    /** Starts passt, replacing a leftover process. It is listening when this returns. */
     static void start(GuestNic nic, CommandRunner runner) {
         stop(nic);
         Path folder = Path.of(nic.socket()).getParent();
         try {
             Files.createDirectories(folder, OwnerOnly.folder());
         } catch (IOException e) {
-            throw new NetworkException("cannot make " + folder + ": " + e.getMessage(), e);
+            throw new NetworkException("cannot create " + folder + ": " + e.getMessage(), e);
         }
         try {
             runner.run(command(nic, ProcessUser.id()), ""); // It returns when passt is in the background.
@@ -60,14 +60,11 @@ final class PasstNetwork {
         }
     }
 
-    /** By the profile that comes with passt. */
+    /** Explains a failure caused by passt's AppArmor profile. */
     static NetworkException refused(Path folder, NetworkException e) {
         String profile = "/etc/apparmor.d/usr.bin.passt";
         return new NetworkException(
-                e.getMessage() + ". AppArmor lets passt write below home folders and /tmp only: add the line 'owner "
-                        + folder
-                        + "/** rw,' to its profile in " + profile + " and run 'apparmor_parser -r " + profile
-                        + "', or start the node with a data folder below a home folder",
+                e.getMessage() + ". AppArmor lets passt write only below home directories and /tmp: add the line 'owner " + folder + "/** rw,' to its profile in " + profile + " and run 'apparmor_parser -r " + profile + "', or start the node with a data directory inside a home directory",
                 e);
     }
 
@@ -91,10 +88,10 @@ final class PasstNetwork {
                 nic.gateway(),
                 "--mac-addr",
                 NatNetwork.GATEWAY_MAC,
-                // Else the gateway's address would lead to what listens on the host's loopback address.
+                // Otherwise the gateway address would expose the host's loopback services.
                 "--no-map-gw"));
         if (userId == 0) {
-            // It would become nobody, who cannot make the socket here.
+            // Otherwise passt switches to the user nobody, which cannot create the socket here.
             command.addAll(List.of("--runas", "0"));
         }
         for (PortForward port : nic.ports()) {
@@ -105,12 +102,12 @@ final class PasstNetwork {
         return command;
     }
 
-    /** Its passt, if it runs. */
+    /** Returns the interface's passt process, if it is running. */
     static Optional<ProcessHandle> process(GuestNic nic) {
         return PidFile.process(pidFile(nic), nic.socket());
     }
 
-    /** Ends its passt, if there is one, and removes its files. */
+    /** Stops the interface's passt process and removes its files. */
     static void stop(GuestNic nic) {
         process(nic).ifPresent(PidFile::end);
         try {

@@ -7,14 +7,14 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/** Programs that go on without their node, which finds them again by their pid files. */
+/** Finds and stops helper processes through their pid files, also after the node has restarted. */
 public final class PidFile {
     private static final long STOP_DEADLINE_NS = 5_000_000_000L;
     private static final long POLL_MS = 5;
 
     private PidFile() {}
 
-    /** The process whose id is in the file, if it is the one meant: one of its arguments is this. */
+    /** Returns the process named in the pid file if it has that argument, which guards against pid reuse. */
     public static Optional<ProcessHandle> process(Path file, String argument) {
         try {
             long pid = Long.parseLong(Files.readString(file).strip());
@@ -34,7 +34,7 @@ public final class PidFile {
         }
     }
 
-    /** Waits until it is gone, since the next one needs what it has. */
+    /** Terminates a process and waits for it to release its resources. Kills it after five seconds. */
     public static void end(ProcessHandle process) {
         process.destroy();
         long start = System.nanoTime();

@@ -9,10 +9,9 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /**
- * A port of the host whose connections, or datagrams, reach a port of a guest.
+ * A published port: TCP or UDP traffic to a host port is forwarded to a guest port.
  *
- * @param address the IPv4 address of the host that it is at, 0.0.0.0 for all, or null for those that the VM's kind of
- *     network usually takes
+ * @param address the host's IPv4 address, 0.0.0.0 for all, or null for the default of the VM's network type
  * @param protocol udp, or null for tcp
  */
 @JsonInclude(JsonInclude.Include.NON_NULL)
@@ -31,7 +30,7 @@ public record PortForward(int hostPort, int guestPort, String address, String pr
 
     public PortForward {
         if (hostPort < 1 || hostPort > MAX || guestPort < 1 || guestPort > MAX) {
-            throw new IllegalArgumentException("port " + hostPort + ":" + guestPort + ": give 1 to " + MAX);
+            throw new IllegalArgumentException("invalid port mapping " + hostPort + ":" + guestPort + ": ports must be from 1 to " + MAX);
         }
         address = address == null ? null : Subnet.text(Subnet.parseAddress(address));
         if (TCP.equals(protocol)) {
@@ -41,36 +40,32 @@ public record PortForward(int hostPort, int guestPort, String address, String pr
         }
     }
 
-    /** A TCP port at the usual addresses. */
+    /** Publishes a TCP port on the default addresses. */
     public PortForward(int hostPort, int guestPort) {
         this(hostPort, guestPort, null, null);
     }
 
     /**
-     * Reads ports as people write them: {@code 8080:80}, {@code 0.0.0.0:8080:80}, {@code 8000-8003:80-83},
-     * {@code 5353:53/udp}.
+     * Parses a mapping such as {@code 8080:80}, {@code 0.0.0.0:8080:80}, {@code 8000-8003:80-83} or {@code
+     * 5353:53/udp}.
      *
-     * @throws IllegalArgumentException telling what is wrong
+     * @throws IllegalArgumentException with a message for the user
      */
     public static List<PortForward> parse(String text) {
         Matcher form = FORM.matcher(text.strip());
         if (!form.matches()) {
-            throw new IllegalArgumentException("a port of the host and one of the guest (or as many of each:"
-                    + " 8000-8003:80-83; an address of the host may stand before them, /udp behind them) like 8080:80 are"
-                    + " needed, this is '" + text + "'");
+            throw new IllegalArgumentException("expected [ADDRESS:]HOST_PORT:GUEST_PORT[/udp], like 8080:80 or 8000-8003:80-83, got '" + text + "'");
         }
         String address = form.group(1);
         if (address != null && address.startsWith("[")) {
-            throw new IllegalArgumentException("networks of guests are IPv4 only, and so are the host's addresses that"
-                    + " lead there: give one like 0.0.0.0, or none, instead of " + address);
+            throw new IllegalArgumentException("ports can be published on IPv4 only: use an address like 0.0.0.0, or none, instead of " + address);
         }
         int host = Integer.parseInt(form.group(2));
         int guest = Integer.parseInt(form.group(4));
         int more = form.group(3) == null ? 0 : Integer.parseInt(form.group(3)) - host;
         int guestMore = form.group(5) == null ? 0 : Integer.parseInt(form.group(5)) - guest;
         if (more < 0 || more != guestMore || Math.max(host, guest) + more > MAX) {
-            throw new IllegalArgumentException("as many ports of the host as of the guest like 8080:80 are needed, each"
-                    + " from 1 to " + MAX + ", this is '" + text + "'");
+            throw new IllegalArgumentException("expected the same number of host and guest ports, each from 1 to " + MAX + ", like 8080:80, got '" + text + "'");
         }
         String protocol = form.group(6) == null ? null : form.group(6).toLowerCase(Locale.ROOT);
         return IntStream.rangeClosed(0, more)
@@ -89,7 +84,7 @@ public record PortForward(int hostPort, int guestPort, String address, String pr
         return protocol != null;
     }
 
-    /** Whether it is at the host's loopback alone. */
+    /** Whether the port is published only on a loopback address. */
     boolean onlyLoopback() {
         return address != null && address.startsWith("127.");
     }
@@ -99,14 +94,14 @@ public record PortForward(int hostPort, int guestPort, String address, String pr
         return address == null || address.equals(EVERYWHERE);
     }
 
-    /** Whether both cannot be on one host. */
+    /** Whether the two mappings need the same host port. */
     public boolean collides(PortForward other) {
         return hostPort == other.hostPort
                 && isUdp() == other.isUdp()
                 && (everywhere() || other.everywhere() || address.equals(other.address));
     }
 
-    /** As it is written. */
+    /** Returns the form that {@link #parse} accepts. */
     @Override
     public String toString() {
         return (address == null ? "" : address + ":") + hostPort + ":" + guestPort + (isUdp() ? "/udp" : "");

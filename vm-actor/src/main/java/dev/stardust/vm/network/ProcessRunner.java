@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** Runs programs as processes, each within half a minute. */
+/** Runs the host's network tools as child processes, with a timeout of two minutes. */
 public final class ProcessRunner implements CommandRunner {
     private static final long DEADLINE_SECONDS = 120;
     private static final Map<String, String> PACKAGES = Map.of(
@@ -22,8 +22,7 @@ public final class ProcessRunner implements CommandRunner {
         } catch (IOException e) {
             String name = command.get(0);
             throw new NetworkException(
-                    "cannot run " + name + ": install the package " + PACKAGES.getOrDefault(name, name)
-                            + ", and see that /usr/sbin is in PATH",
+                    "cannot run " + name + ": install the package " + PACKAGES.getOrDefault(name, name) + ", and make sure that /usr/sbin is in PATH",
                     e);
         }
         try {
@@ -32,7 +31,7 @@ public final class ProcessRunner implements CommandRunner {
             write(process, input);
             if (!process.waitFor(DEADLINE_SECONDS, TimeUnit.SECONDS)) {
                 throw new NetworkException(
-                        String.join(" ", command) + " did not end within " + DEADLINE_SECONDS + " s");
+                        String.join(" ", command) + " timed out after " + DEADLINE_SECONDS + " s");
             }
             if (process.exitValue() != 0) {
                 throw new NetworkException(
@@ -41,7 +40,7 @@ public final class ProcessRunner implements CommandRunner {
             return output.join();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new NetworkException("interrupted while " + command.get(0) + " ran", e);
+            throw new NetworkException("interrupted while running " + command.get(0), e);
         } finally {
             process.destroyForcibly();
         }
@@ -52,7 +51,7 @@ public final class ProcessRunner implements CommandRunner {
             try (stream) {
                 return new String(stream.readAllBytes(), StandardCharsets.UTF_8);
             } catch (IOException e) {
-                return ""; // The process was ended; that is told elsewhere.
+                return ""; // The process was killed, which run() reports.
             }
         });
     }
@@ -61,7 +60,7 @@ public final class ProcessRunner implements CommandRunner {
         try (OutputStream to = process.getOutputStream()) {
             to.write(input.getBytes(StandardCharsets.UTF_8));
         } catch (IOException e) {
-            // It ended without reading all; its exit value and its words tell why.
+            // The process exited early. Its exit status and error output give the reason.
             return;
         }
     }

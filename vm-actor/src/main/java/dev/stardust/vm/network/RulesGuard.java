@@ -10,7 +10,10 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Listens to nftables for tables that go, as all do with {@code nft flush ruleset}: a process of nft that costs nothing. */
+/**
+ * Runs {@code nft monitor} to detect when the node's nftables table is deleted, for example by {@code nft flush
+ * ruleset}.
+ */
 final class RulesGuard implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RulesGuard.class);
     private static final long AGAIN_MS = 5_000;
@@ -22,10 +25,10 @@ final class RulesGuard implements AutoCloseable {
     private final CountDownLatch closed = new CountDownLatch(1);
 
     /**
-     * Begins to listen.
+     * Starts monitoring.
      *
-     * @param table name of a table of IPv4
-     * @param gone is called when it was removed, or may have been
+     * @param table the name of an IPv4 table
+     * @param gone called when the table was or may have been deleted
      */
     RulesGuard(String table, Runnable gone) {
         line = "delete table ip " + table;
@@ -36,7 +39,7 @@ final class RulesGuard implements AutoCloseable {
 
     private void watch() {
         while (start()) {
-            gone.run(); // It may have gone while nobody listened.
+            gone.run(); // The table may have been deleted while no monitor was running.
             try (BufferedReader events =
                     new BufferedReader(new InputStreamReader(process.getInputStream(), StandardCharsets.UTF_8))) {
                 for (String event = events.readLine(); event != null; event = events.readLine()) {
@@ -45,7 +48,7 @@ final class RulesGuard implements AutoCloseable {
                     }
                 }
             } catch (IOException e) {
-                LOG.debug("nft tells no more: {}", e.toString());
+                LOG.debug("cannot read from nft monitor: {}", e.toString());
             }
             if (!rest()) {
                 return;
@@ -53,7 +56,7 @@ final class RulesGuard implements AutoCloseable {
         }
     }
 
-    /** The kernel ends the process with this thread, so that a node that is killed leaves none. */
+    /** The kernel kills the monitor when this thread exits, so a killed node leaves no process behind. */
     private synchronized boolean start() {
         if (closed.getCount() == 0) {
             return false;
@@ -66,13 +69,13 @@ final class RulesGuard implements AutoCloseable {
             return true;
         } catch (IOException e) {
             LOG.warn(
-                    "nobody will notice when the firewall rules of this node's networks are removed: {}",
+                    "cannot monitor this node's NAT firewall rules, so they will not be restored if they are" + " deleted: {}",
                     e.getMessage());
             return false;
         }
     }
 
-    /** Whether to go on afterwards. */
+    /** Waits before restarting the monitor. Returns false once closed. */
     private boolean rest() {
         try {
             return !closed.await(AGAIN_MS, TimeUnit.MILLISECONDS);

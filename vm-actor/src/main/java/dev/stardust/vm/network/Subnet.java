@@ -4,10 +4,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A range of IPv4 addresses.
+ * An IPv4 subnet in CIDR form.
  *
- * @param address the first of them, as 32 bits
- * @param prefixLength bits that all have in common, 0 to 32
+ * @param address the network address, as 32 bits
+ * @param prefixLength 0 to 32
  */
 public record Subnet(int address, int prefixLength) {
     private static final Pattern ADDRESS = Pattern.compile("(\\d{1,3})\\.(\\d{1,3})\\.(\\d{1,3})\\.(\\d{1,3})");
@@ -15,11 +15,10 @@ public record Subnet(int address, int prefixLength) {
 
     public Subnet {
         if (prefixLength < 0 || prefixLength > Integer.SIZE) {
-            throw new IllegalArgumentException("a prefix of " + prefixLength + " bits: give 0 to 32");
+            throw new IllegalArgumentException("invalid prefix length " + prefixLength + ": expected 0 to 32");
         }
         if ((address & ~mask(prefixLength)) != 0) {
-            throw new IllegalArgumentException(text(address) + "/" + prefixLength + " is an address inside of "
-                    + text(address & mask(prefixLength)) + "/" + prefixLength + ": give the latter");
+            throw new IllegalArgumentException(text(address) + "/" + prefixLength + " is not a network address: use " + text(address & mask(prefixLength)) + "/" + prefixLength);
         }
     }
 
@@ -35,7 +34,7 @@ public record Subnet(int address, int prefixLength) {
         }
         String bits = text.substring(slash + 1);
         if (!bits.matches("\\d{1,2}")) {
-            throw new IllegalArgumentException("'" + text + "' is no subnet like 10.213.0.0/20");
+            throw new IllegalArgumentException("'" + text + "' is not a subnet like 10.213.0.0/20");
         }
         return new Subnet(parseAddress(text.substring(0, slash)), Integer.parseInt(bits));
     }
@@ -51,7 +50,7 @@ public record Subnet(int address, int prefixLength) {
             address = address << Byte.SIZE | octet;
         }
         if (!fits) {
-            throw new IllegalArgumentException("'" + text + "' is no IPv4 address");
+            throw new IllegalArgumentException("'" + text + "' is not an IPv4 address");
         }
         return address;
     }
@@ -77,7 +76,7 @@ public record Subnet(int address, int prefixLength) {
         return text(mask(prefixLength));
     }
 
-    /** Where the host is. */
+    /** Returns the host's address in the subnet. */
     int gateway() {
         return address + 1;
     }

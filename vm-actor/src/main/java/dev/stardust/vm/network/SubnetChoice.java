@@ -7,11 +7,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** Finds a subnet that the host does not reach already. */
+/** Picks a NAT subnet that does not overlap any of the host's routes. */
 final class SubnetChoice {
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** 4,093 guests each. The first is the same on every host that is free to have it, which suits migrations. */
+    /** Each holds 4,093 guests. Hosts prefer the same subnet, so that migrated guests can keep their addresses. */
     private static final List<Subnet> CANDIDATES = IntStream.range(0, 16)
             .mapToObj(i -> Subnet.parse("10.213." + 16 * i + ".0/20"))
             .toList();
@@ -19,17 +19,16 @@ final class SubnetChoice {
     private SubnetChoice() {}
 
     /**
-     * The first candidate that no route leads to.
+     * Returns the first candidate that overlaps no route.
      *
-     * @param routesJson what {@code ip -json -4 route show table all} tells
+     * @param routesJson the output of {@code ip -json -4 route show table all}
      */
     static Subnet choose(String routesJson) {
         List<Subnet> taken = routes(routesJson);
         return CANDIDATES.stream()
                 .filter(candidate -> taken.stream().noneMatch(candidate::overlaps))
                 .findFirst()
-                .orElseThrow(() -> new NetworkException("this host reaches all of 10.213.0.0/16 by other routes: free"
-                        + " one of its /24 networks for VMs behind NAT"));
+                .orElseThrow(() -> new NetworkException("cannot choose a NAT subnet: this host's routes overlap every /20 network in 10.213.0.0/16." + " Free one of them"));
     }
 
     private static List<Subnet> routes(String routesJson) {
@@ -42,7 +41,7 @@ final class SubnetChoice {
                 }
             }
         } catch (JsonProcessingException | IllegalArgumentException e) {
-            throw new NetworkException("cannot read the routes that ip tells: " + e.getMessage(), e);
+            throw new NetworkException("cannot parse the output of 'ip route show': " + e.getMessage(), e);
         }
         return routes;
     }

@@ -10,7 +10,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** Passes connections to an address of this host on to another, each with two threads. */
+/** A user-space TCP proxy from a host port to a guest port, with two threads per connection. */
 final class TcpRelay implements Closeable {
     private static final int MAX_CONNECTIONS = 256;
     private static final int CONNECT_MS = 10_000;
@@ -19,7 +19,7 @@ final class TcpRelay implements Closeable {
     private final InetSocketAddress target;
     private final Set<Socket> callers = ConcurrentHashMap.newKeySet();
 
-    /** Listens when it returns. */
+    /** Starts listening before it returns. */
     TcpRelay(InetSocketAddress at, InetSocketAddress target) throws IOException {
         this.target = target;
         try {
@@ -66,7 +66,7 @@ final class TcpRelay implements Closeable {
         pass(caller, guest, ways);
     }
 
-    /** Until one says no more, which the other is told; one that breaks off breaks off the other. */
+    /** Copies one direction. End of stream is forwarded as a half-close, and an error resets both sides. */
     private void pass(Socket from, Socket to, AtomicInteger ways) {
         try {
             from.getInputStream().transferTo(to.getOutputStream());
@@ -82,7 +82,7 @@ final class TcpRelay implements Closeable {
         }
     }
 
-    /** The other end sees an error and not an end. */
+    /** Closes with a TCP reset, so that the peer sees an error. */
     private void breakOff(Socket socket) {
         try (socket) {
             socket.setSoLinger(true, 0);

@@ -9,7 +9,7 @@ import java.net.SocketAddress;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Passes datagrams to an address of this host on to another, and answers back to whoever asked. */
+/** A user-space UDP proxy from a host port to a guest port, which returns replies to each sender. */
 final class UdpRelay implements Closeable {
     private static final int MAX_CALLERS = 256;
     private static final int MAX_BYTES = 65_507;
@@ -18,10 +18,10 @@ final class UdpRelay implements Closeable {
     private final DatagramSocket server;
     private final InetSocketAddress target;
 
-    /** For each caller a socket whose port stands for it. */
+    /** One outgoing socket per sender, so that replies can be matched to it. */
     private final Map<SocketAddress, DatagramSocket> callers = new ConcurrentHashMap<>();
 
-    /** Listens when it returns. */
+    /** Starts listening before it returns. */
     UdpRelay(InetSocketAddress at, InetSocketAddress target) throws IOException {
         this.target = target;
         server = new DatagramSocket(at);
@@ -37,7 +37,7 @@ final class UdpRelay implements Closeable {
                 caller(packet.getSocketAddress())
                         .send(new DatagramPacket(packet.getData(), packet.getLength(), target));
             } catch (IOException e) {
-                HostPorts.rest(); // It is closed, or nobody listens there: datagrams may be lost.
+                HostPorts.rest(); // The relay is closed or the guest is not listening. Dropping datagrams is acceptable.
             }
         }
         callers.values().forEach(DatagramSocket::close);
@@ -49,7 +49,7 @@ final class UdpRelay implements Closeable {
             return known;
         }
         if (callers.size() >= MAX_CALLERS) {
-            callers.values().stream().findFirst().ifPresent(DatagramSocket::close); // Its thread forgets it.
+            callers.values().stream().findFirst().ifPresent(DatagramSocket::close); // Its thread removes it from the map.
         }
         DatagramSocket made = new DatagramSocket();
         made.connect(target);
@@ -68,7 +68,7 @@ final class UdpRelay implements Closeable {
                 server.send(new DatagramPacket(packet.getData(), packet.getLength(), address));
             }
         } catch (IOException e) {
-            // Silent for long, nobody listens there, or all is closed: the next datagram begins anew.
+            // Idle timeout, no listener, or the relay closed. The sender's next datagram opens a new socket.
             callers.remove(address, caller);
         }
     }

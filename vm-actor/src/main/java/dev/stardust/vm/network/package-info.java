@@ -1,2 +1,2 @@
-/** The host's side of guests' networks: bridges, taps, address translation and addresses, made by the host's own tools. */
+/** Sets up the host side of guest networks with standard Linux tools: bridges, taps, NAT, DHCP and published ports. */
 package dev.stardust.vm.network;

@@ -1,14 +1,14 @@
 package dev.stardust.vm.qemu;
 
-/** What runs a guest's code in QEMU; names are QEMU's. */
+/** A QEMU accelerator, under QEMU's own name. */
 public enum Accelerator {
-    /** Translated code, on any host. */
+    /** Software emulation, available on any host. */
     TCG("tcg,thread=multi", 1),
     /** Linux's KVM. */
     KVM("kvm", 2),
-    /** The hypervisor of macOS. */
+    /** The macOS Hypervisor framework. */
     HVF("hvf", 3),
-    /** That of Windows, with interrupt controllers of QEMU. */
+    /** The Windows Hypervisor Platform, with interrupt controllers emulated by QEMU. */
     WHPX("whpx,kernel-irqchip=off", 4);
 
     private static final int LEAST_TRANSLATION_MIB = 16;
@@ -22,19 +22,19 @@ public enum Accelerator {
         this.code = code;
     }
 
-    /** In a saved state; docs/internals/formats-vmm.md. */
+    /** Returns the code stored in a saved state; see docs/internals/formats-vmm.md. */
     int code() {
         return code;
     }
 
-    /** What follows {@code -accel}. */
+    /** Returns the value for {@code -accel}. */
     String option() {
         return option;
     }
 
     /**
-     * Room for the code that QEMU translates a guest's into. When it is full QEMU begins anew, which costs a tenth of a
-     * second; by itself it would take up to an eighth of the host's memory.
+     * Returns the size of the TCG translation cache. Flushing a full cache costs a tenth of a second. QEMU's default is
+     * up to an eighth of the host's memory.
      */
     public static int translationMib(int guestMib) {
         return Math.min(MOST_TRANSLATION_MIB, Math.max(LEAST_TRANSLATION_MIB, guestMib / 16));

@@ -7,8 +7,9 @@ import java.io.IOException;
 import java.nio.file.Path;
 
 /**
- * The RAM of a clone: QEMU maps the base's file privately, so that clones share it, and keeps what its guest writes to itself.
- * Here is a second view of the same base, into which those pages are copied when they are wanted.
+ * Mirrors the RAM of a QEMU clone into the worker. QEMU maps the base file privately, so clones share unchanged pages,
+ * but the guest's writes are invisible to other processes. This class maps the same base and copies the written pages
+ * from QEMU on demand.
  */
 final class BasePages {
     private final GuestMemory view;
@@ -18,10 +19,10 @@ final class BasePages {
     private final DirtyBitmap copied;
 
     /**
-     * The RAM of a QEMU that runs.
+     * Attaches to a running QEMU.
      *
      * @param view a private mapping of the base in this process
-     * @param balloon whether the guest can drop its own pages, which then read as in the base again
+     * @param balloon whether the guest can drop its private pages, which then revert to the base's content
      */
     BasePages(Path base, GuestMemory view, long pid, boolean balloon) throws IOException {
         this.copied = balloon ? DirtyBitmap.forBytes(view.sizeBytes()) : null;
@@ -29,7 +30,7 @@ final class BasePages {
         this.own = ForeignPages.of(pid, base, view.sizeBytes());
     }
 
-    /** Copies the guest's own pages as they are now. */
+    /** Copies the current content of all pages that the guest has written. */
     void refresh() {
         DirtyBitmap pages = DirtyBitmap.forBytes(view.sizeBytes());
         own.addTouched(pages);
@@ -60,7 +61,7 @@ final class BasePages {
         dropped.orInto(pages);
     }
 
-    /** Makes pages of the view the guest's own. */
+    /** Writes pages from the view into QEMU's memory. */
     void give(long firstPage, long count) {
         if (copied != null) {
             copied.setRange(firstPage, count);

@@ -40,7 +40,7 @@ record CpuFeatures(Map<String, Long> words) {
      */
     private static final Map<String, Long> IGNORED = Map.of("80000001.0.EDX", 0x0183_f3ffL, "7.0.EBX", 1L << 9);
 
-    /** Asks a QEMU about its first vCPU, after it has left out what the accelerator cannot provide. */
+    /** Queries the features of QEMU's first vCPU, excluding those that the accelerator cannot provide. */
     static CpuFeatures of(Monitor monitor) {
         JsonNodeFactory json = JsonNodeFactory.instance;
         String cpu = monitor.execute("query-cpus-fast", json.objectNode(), COMMAND_MS)

@@ -21,10 +21,10 @@ final class DhcpLeases {
     private static final int NAME_AT = 1 + Integer.BYTES;
     private static final int VERSION_AT = NAME_AT + NAME.length + Integer.BYTES;
 
-    /** Behind the end mark of an empty socket list and the next IP id. */
+    /** After the end mark of an empty socket list and the next IP id. */
     private static final int LEASES_AT = VERSION_AT + Integer.BYTES + 1 + Short.BYTES;
 
-    /** Behind 16 leases of 8 bytes. */
+    /** After 16 leases of 8 bytes. */
     private static final int FOOTER_AT = LEASES_AT + 16 * 8;
 
     private DhcpLeases() {}

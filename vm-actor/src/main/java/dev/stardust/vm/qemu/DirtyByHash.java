@@ -9,9 +9,9 @@ import org.agrona.BufferUtil;
 import org.agrona.UnsafeApi;
 
 /**
- * Finds out which pages changed since it last looked, by their hashes, where the kernel cannot tell. While the guest
- * runs this is a good guess only, since a page may change and change back between a look and a copy; so all pages that were ever
- * written are told when the guest stands still, and who copies them leaves out what the target has.
+ * Detects dirty guest pages by hashing them, on hosts whose kernel cannot track QEMU's writes. While the guest runs the
+ * result is approximate, because a page can change and change back between a scan and a copy. For a paused guest it
+ * therefore reports every page that was ever touched, and the caller skips the pages that the target already has.
  */
 final class DirtyByHash implements WriteLog {
     private static final int BATCH = 64;
@@ -20,17 +20,20 @@ final class DirtyByHash implements WriteLog {
     private final PageHasher hasher;
     private final Runnable refresher;
 
-    /** The hash of each page, 8 bytes: takes memory for those that were touched. */
+    /** An 8-byte hash per page. Only the entries of touched pages use memory. */
     private final MappedMemory known;
 
     private final DirtyBitmap touched;
 
-    /** All that was ever touched: a page that the guest gave back is a hole again, and yet the target may hold something. */
+    /**
+     * Every page that was ever touched. A page that the guest released is a hole again, but the target may still have
+     * old data.
+     */
     private final DirtyBitmap ever;
 
     private final ByteBuffer hashes = BufferUtil.allocateDirectAligned(BATCH * PageHasher.HASH_BYTES, Long.BYTES);
 
-    /** Has not looked yet: every page that may hold something counts as changed. */
+    /** Before the first scan, every page that may hold data counts as dirty. */
     DirtyByHash(GuestMemory memory, PageHasher hasher, Runnable refresher) {
         this.refresher = refresher;
         this.memory = memory;
@@ -43,7 +46,7 @@ final class DirtyByHash implements WriteLog {
     @Override
     public void collect(DirtyBitmap into, boolean running) {
         if (running) {
-            refresh(); // Else its pause has.
+            refresh(); // Pausing the guest has already refreshed the view.
             look(into);
         } else {
             all(into);
@@ -55,7 +58,7 @@ final class DirtyByHash implements WriteLog {
         refresher.run();
     }
 
-    /** Adds pages that changed while the guest runs. */
+    /** Adds the pages whose hash has changed since the last scan. */
     private void look(DirtyBitmap into) {
         touched.clear();
         memory.addTouched(touched);
@@ -72,7 +75,8 @@ final class DirtyByHash implements WriteLog {
         long address = BufferUtil.address(hashes);
         hasher.hash(memory.address() + first * QemuHost.PAGE_BYTES, count, address);
         for (int i = 0; i < count; i++) {
-            // 64 bits: what chance or a guest hides from a look is found when the guest stands still.
+            // 64 bits are enough: a change hidden by a collision is caught in the final round, when the guest is
+            // paused.
             long hash = UnsafeApi.getLong(address + (long) i * PageHasher.HASH_BYTES);
             long last = known.address() + (first + i) * Long.BYTES;
             if (UnsafeApi.getLong(last) != hash) {
@@ -82,7 +86,7 @@ final class DirtyByHash implements WriteLog {
         }
     }
 
-    /** Adds all pages that may hold something else than at the beginning. */
+    /** Adds every page that may differ from its initial content. */
     private void all(DirtyBitmap into) {
         memory.addTouched(into);
         ever.orInto(into);

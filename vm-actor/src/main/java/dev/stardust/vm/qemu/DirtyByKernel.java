@@ -3,14 +3,17 @@ package dev.stardust.vm.qemu;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.ForeignWrites;
 
-/** Has the kernel tell the pages that were written: exactly those, at a cost that hardly grows with the others. */
+/**
+ * Tracks dirty guest pages through the kernel's write protection. The result is exact, and clean pages cost almost
+ * nothing.
+ */
 final class DirtyByKernel implements WriteLog {
     private final ForeignWrites writes;
     private final BasePages clone;
     private final DirtyBitmap fresh;
     private final DirtyBitmap untold;
 
-    /** @param clone null where QEMU's RAM is this process's */
+    /** @param clone null if QEMU's RAM is shared with this process */
     DirtyByKernel(ForeignWrites writes, long sizeBytes, BasePages clone) {
         this.writes = writes;
         this.clone = clone;
@@ -21,7 +24,7 @@ final class DirtyByKernel implements WriteLog {
     @Override
     public void collect(DirtyBitmap into, boolean running) {
         if (running) {
-            refresh(); // Else its pause has.
+            refresh(); // Pausing the guest has already refreshed the view.
         }
         untold.drainInto(into);
     }

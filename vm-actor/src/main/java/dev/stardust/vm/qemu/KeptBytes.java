@@ -4,7 +4,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 
-/** What is kept of a state of QEMU's, up to a limit. */
+/** A size-limited buffer for QEMU's migration stream. */
 final class KeptBytes {
     private static final int PIECE_BYTES = 64 << 10;
 
@@ -15,10 +15,10 @@ final class KeptBytes {
         this.maxBytes = maxBytes;
     }
 
-    /** Adds the first bytes of an array. */
+    /** Appends the first {@code length} bytes of an array. */
     void add(byte[] from, int length) throws IOException {
         if (length > maxBytes - bytes.size()) {
-            throw new IOException("QEMU's state is longer than " + maxBytes + " bytes");
+            throw new IOException("QEMU's device state exceeds the limit of " + maxBytes + " bytes");
         }
         bytes.write(from, 0, length);
     }
@@ -32,7 +32,7 @@ final class KeptBytes {
         add(number, length);
     }
 
-    /** Adds everything up to the end. */
+    /** Appends the rest of the stream. */
     void addAll(InputStream in) throws IOException {
         byte[] piece = new byte[PIECE_BYTES];
         int read = in.read(piece);

@@ -10,13 +10,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The first moments of a guest that is started from a kernel: its firmware reads that from QEMU, piece by piece. No state has those
- * pieces, and a QEMU that takes a state has no kernel, so a guest that is saved before they are over would never boot there.
+ * Waits until a QEMU guest's firmware has finished loading a directly booted kernel. The firmware reads the kernel from
+ * QEMU in pieces. A saved state does not include the kernel, so a guest that was saved earlier could never finish
+ * booting after a restore.
  */
 final class KernelHandover {
     private static final Logger LOG = LoggerFactory.getLogger(KernelHandover.class);
 
-    /** They take a fraction of a second. This is less than any who asks a worker waits for it. */
+    /** Loading normally takes under a second. This limit is below every worker request timeout. */
     private static final long LONGEST_S = 10;
 
     private static final long LOOK_MS = 5;
@@ -29,7 +30,7 @@ final class KernelHandover {
 
     private KernelHandover() {}
 
-    /** Returns when they are over for a guest that runs; at once for one that was not started from a kernel. */
+    /** Waits until a running guest has left its firmware. Returns immediately unless a kernel was booted directly. */
     static void await(MachineSpec machine, Monitor monitor) {
         if (machine.boot() == null || machine.boot().protocol() == BootSpec.Protocol.BIOS) {
             return;
@@ -38,7 +39,7 @@ final class KernelHandover {
         while (isFirmware(monitor.tell("info registers", COMMAND_MS), machine.memoryMib())) {
             if (System.nanoTime() - endNs > 0) {
                 LOG.warn(
-                        "VM {} seems to be in its firmware after {} s: if it hangs once it is moved or restored, stop and start it",
+                        "VM {} appears to be still in its firmware after {} s: if it hangs after a migration or" + " restore, restart it",
                         machine.name(),
                         LONGEST_S);
                 return;
@@ -48,10 +49,10 @@ final class KernelHandover {
     }
 
     /**
-     * Firmware does without paging, and runs below 1 MiB or at the top of the RAM below 4 GiB, of which there are 2 GiB at least where
-     * there is more.
+     * Firmware runs without paging, either below 1 MiB or at the top of the RAM below 4 GiB. Large guests have at least
+     * 2 GiB of RAM in that range.
      *
-     * @param registers as QEMU prints them; in 64-bit code there is no EIP
+     * @param registers as QEMU prints them; 64-bit code has no EIP
      */
     static boolean isFirmware(String registers, int memoryMib) {
         Matcher eip = EIP.matcher(registers);

@@ -11,13 +11,13 @@ import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** A socket that QEMU connects to once. */
+/** A Unix socket that accepts a single connection from QEMU. */
 final class Listener implements AutoCloseable {
     private final Path path;
     private final ServerSocketChannel channel;
     private final Selector selector;
 
-    /** Listens there; what a dead process left is replaced. */
+    /** Listens at that path, replacing a stale socket. */
     Listener(Path path) throws IOException {
         this.path = path;
         Files.deleteIfExists(path);
@@ -33,18 +33,18 @@ final class Listener implements AutoCloseable {
         }
     }
 
-    /** The first connection, which blocks. */
+    /** Waits for the connection and returns it in blocking mode. */
     SocketChannel accept(long timeoutMs) throws IOException {
         boolean came = selector.isOpen() && selector.select(timeoutMs) > 0;
         SocketChannel connection = came && channel.isOpen() ? channel.accept() : null;
         if (connection == null) {
-            throw new IOException("it did not connect within " + timeoutMs + " ms, or ended");
+            throw new IOException("QEMU exited or did not connect within " + timeoutMs + " ms");
         }
         connection.configureBlocking(true);
         return connection;
     }
 
-    /** Ends the wait for a connection; for any thread. */
+    /** Aborts a pending {@link #accept}. Thread-safe. */
     void giveUp() {
         close();
     }

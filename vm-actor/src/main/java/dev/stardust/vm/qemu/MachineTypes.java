@@ -10,16 +10,18 @@ import java.util.Comparator;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 
-/** Which of its machines the QEMU of this host makes for guests. A state fits the machine that it was saved on alone. */
+/**
+ * Selects the QEMU machine type for this host. A saved state can be loaded only into the machine type that saved it.
+ */
 final class MachineTypes {
-    /** Newer QEMUs still make it, so that guests may move there. */
+    /** The preferred type. Newer QEMU versions still support it, so guests can migrate to them. */
     static final String USUAL = "pc-q35-7.2";
 
     private static final Pattern NAME =
             Pattern.compile("^pc-q35-([0-9]{1,3})\\.([0-9]{1,3})(?=\\s)", Pattern.MULTILINE);
     private static final int OLDEST = 6_002;
 
-    /** In a stream of QEMU's, behind magic and version. */
+    /** The offset in a migration stream, after the magic number and the version. */
     private static final int CONFIGURATION_AT = 8;
 
     private static final int CONFIGURATION = 7;
@@ -29,7 +31,7 @@ final class MachineTypes {
 
     private MachineTypes() {}
 
-    /** The one of this host, asked for once in a process. */
+    /** Returns this host's machine type. QEMU is queried once per process. */
     static String here() throws IOException {
         if (here == null) {
             String qemu =
@@ -37,16 +39,16 @@ final class MachineTypes {
             try {
                 here = choose(new ProcessRunner().run(qemu, "-machine", "help"));
             } catch (NetworkException e) {
-                throw new IOException("cannot ask QEMU for its machines: " + e.getMessage(), e);
+                throw new IOException("cannot list QEMU's machine types: " + e.getMessage(), e);
             }
         }
         return here;
     }
 
     /**
-     * The usual one, or the newest.
+     * Returns the preferred type if it is available, otherwise the newest.
      *
-     * @param help what {@code -machine help} prints
+     * @param help the output of {@code -machine help}
      */
     static String choose(String help) throws IOException {
         return NAME.matcher(help)
@@ -62,17 +64,16 @@ final class MachineTypes {
         return Integer.parseInt(major) * 1000 + Integer.parseInt(minor);
     }
 
-    /** Refuses a stream of QEMU's that is of another machine. */
+    /** Rejects a migration stream from another machine type. */
     static void requireSame(byte[] stream, String machine) {
         String saved = of(stream);
         if (saved != null && !saved.equals(machine)) {
             throw new MachineException(
-                    "the saved machine state is of QEMU's " + saved + "; the QEMU of this host makes " + machine
-                            + ": install the same version on both hosts, or start the VM from its disks");
+                    "the saved machine state needs the QEMU machine type " + saved + ", but this host uses " + machine + ": install the same QEMU version on both hosts, or boot the VM from its disks");
         }
     }
 
-    /** The machine that a stream is of, or null if it does not say. */
+    /** Returns the machine type recorded in a stream, or null. */
     private static String of(byte[] stream) {
         if (stream.length < NAME_AT || stream[CONFIGURATION_AT] != CONFIGURATION) {
             return null;

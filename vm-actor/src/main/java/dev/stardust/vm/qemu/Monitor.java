@@ -25,8 +25,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A client of QEMU's monitor protocol (docs/interop/qmp-spec.txt of QEMU). Commands may be run by any thread but that which
- * hears events. What QEMU says is not trusted: a guest may have taken it over.
+ * A client for the QEMU Machine Protocol (QMP). Any thread except the event thread may run commands. QEMU's output is
+ * untrusted, because a guest may have compromised it.
  */
 final class Monitor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Monitor.class);
@@ -43,9 +43,9 @@ final class Monitor implements AutoCloseable {
     private boolean ended;
 
     /**
-     * Takes over a connection that QEMU has just made.
+     * Takes ownership of a new connection from QEMU.
      *
-     * @param events hears of QEMU's events on a thread of this monitor
+     * @param events receives QEMU's events on the monitor's thread
      */
     Monitor(SocketChannel channel, String name, Consumer<JsonNode> events) {
         this.channel = channel;
@@ -55,7 +55,7 @@ final class Monitor implements AutoCloseable {
         thread.start();
     }
 
-    /** Takes part in the protocol; commands can be run then. */
+    /** Performs the QMP handshake, which must precede all commands. */
     void negotiate(long timeoutMs) {
         await("the greeting", greeted, timeoutMs);
         execute("qmp_capabilities", JsonNodeFactory.instance.objectNode(), timeoutMs);
@@ -65,18 +65,17 @@ final class Monitor implements AutoCloseable {
      * Runs a command.
      *
      * @return its {@code return} value
-     * @throws MachineException with QEMU's words if it refuses, does not answer in time, or is gone
+     * @throws MachineException if QEMU reports an error, times out or has exited
      */
     JsonNode execute(String command, ObjectNode arguments, long timeoutMs) {
         JsonNode said = await(command, order(command, arguments), timeoutMs);
         if (said.has("error")) {
-            throw new MachineException("QEMU refuses " + command + ": "
-                    + said.path("error").path("desc").asText());
+            throw new MachineException("QEMU rejected the command " + command + ": " + said.path("error").path("desc").asText());
         }
         return said.path("return");
     }
 
-    /** Runs a line of the monitor for humans, for what QMP has no command; gives what that prints. */
+    /** Runs a human monitor (HMP) command that has no QMP equivalent, and returns its output. */
     String tell(String line, long timeoutMs) {
         return execute(
                         "human-monitor-command",
@@ -86,22 +85,22 @@ final class Monitor implements AutoCloseable {
                 .strip();
     }
 
-    /** Waits for what an event brings about, unless QEMU ends before. */
+    /** Waits for a future that an event completes. Fails if QEMU exits first. */
     <T> T awaitEvent(String what, CompletableFuture<T> heard, long timeoutMs) {
         var unused = await(what, CompletableFuture.anyOf(heard, over), timeoutMs);
         if (!heard.isDone()) {
-            throw new MachineException("QEMU is gone");
+            throw new MachineException("QEMU has exited");
         }
         return heard.join();
     }
 
-    /** Sends a command; gives what QEMU is going to say to it. */
+    /** Sends a command without waiting for the response. */
     CompletableFuture<JsonNode> order(String command, ObjectNode arguments) {
         CompletableFuture<JsonNode> answer = new CompletableFuture<>();
         long id;
         synchronized (this) {
             if (ended) {
-                throw new MachineException("QEMU is gone");
+                throw new MachineException("QEMU has exited");
             }
             id = ++lastId;
             waiting.put(id, answer);
@@ -119,7 +118,7 @@ final class Monitor implements AutoCloseable {
                 channel.write(bytes);
             }
         } catch (IOException e) {
-            throw new MachineException("QEMU is gone", e);
+            throw new MachineException("QEMU has exited", e);
         }
     }
 
@@ -129,10 +128,10 @@ final class Monitor implements AutoCloseable {
         } catch (TimeoutException e) {
             throw new MachineException("QEMU did not answer " + what + " within " + timeoutMs + " ms", e);
         } catch (ExecutionException e) {
-            throw new MachineException("QEMU is gone", e.getCause());
+            throw new MachineException("QEMU has exited", e.getCause());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new MachineException("interrupted while QEMU was asked for " + what, e);
+            throw new MachineException("interrupted while waiting for QEMU: " + what, e);
         }
     }
 
@@ -153,7 +152,7 @@ final class Monitor implements AutoCloseable {
                 }
             }
         } catch (JsonProcessingException e) {
-            LOG.warn("QEMU sent no JSON: {}", e.getOriginalMessage());
+            LOG.warn("QEMU sent invalid JSON: {}", e.getOriginalMessage());
         } catch (IOException e) {
             LOG.debug("QEMU's monitor is closed: {}", e.getMessage());
         } finally {
@@ -191,7 +190,7 @@ final class Monitor implements AutoCloseable {
         over.complete(null);
     }
 
-    /** Returns when all that a QEMU said before its end has been heard, or after so long. */
+    /** Waits until all of an exiting QEMU's messages have been processed, or until the timeout. */
     void awaitEnd(long timeoutMs) {
         over.copy().completeOnTimeout(null, timeoutMs, TimeUnit.MILLISECONDS).join();
     }

@@ -7,12 +7,12 @@ import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The disks of a machine as they are served to QEMU: what cannot be done yet, as when the host has no space, waits and is tried
- * again, so that the guest sees a slow disk and no error.
+ * Wraps the disks served to QEMU so that temporary failures, such as a full host disk, are retried. The guest sees a
+ * slow disk instead of an I/O error.
  *
- * <p>QEMU halts a guest, and ends, only when none of its requests is under way. While {@link #answerAtOnce} holds, it is told that
- * there is no space: then it stops the guest, keeps the request and makes it again when the guest goes on (its options
- * {@code werror} and {@code rerror} are {@code enospc}). That is also in a state that it saves.
+ * <p>QEMU can pause or exit only when it has no pending request. After {@link #answerAtOnce}, waiting requests
+ * therefore fail with ENOSPC. Because {@code werror} and {@code rerror} are {@code enospc}, QEMU then pauses the guest,
+ * keeps the request, and retries it on resume. The request is also part of a saved state.
  */
 final class PatientDisks {
     private static final long RETRY_NS = TimeUnit.SECONDS.toNanos(1);
@@ -34,18 +34,18 @@ final class PatientDisks {
         return new PatientDisk(disk);
     }
 
-    /** Answers what waits, and lets nothing wait any more. */
+    /** Fails the waiting requests and disables retries. */
     synchronized void answerAtOnce() {
         patient = false;
         notifyAll();
     }
 
-    /** Lets requests wait again. */
+    /** Enables retries again. */
     synchronized void letWait() {
         patient = true;
     }
 
-    /** Waits so long before another try; false if there is to be none. */
+    /** Waits before the next attempt. Returns false if retries are disabled. */
     private synchronized boolean rest(long restNs) {
         long endNs = System.nanoTime() + restNs;
         try {
@@ -63,7 +63,7 @@ final class PatientDisks {
         void run() throws IOException;
     }
 
-    /** Tries again what could not be done yet. */
+    /** Retries a request until it succeeds or retries are disabled. */
     private void retry(Work work, BackendWaitException first) throws IOException {
         long beganNs = System.nanoTime();
         boolean told = false;
@@ -85,7 +85,7 @@ final class PatientDisks {
         }
     }
 
-    /** Null if it went well. */
+    /** Runs one attempt. Returns null on success. */
     private static BackendWaitException tried(Work work) throws IOException {
         try {
             work.run();

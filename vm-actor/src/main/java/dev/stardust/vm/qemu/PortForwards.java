@@ -7,8 +7,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Ports of the host's loopback that lead to a guest. They are opened when it begins to run here: until then they may be held by
- * the machine that it comes from, on this very host.
+ * Publishes host ports for a guest on QEMU's user network. The ports open only when the guest starts running, because
+ * the VM's previous machine on the same host may hold them until then.
  */
 final class PortForwards {
     private static final Logger LOG = LoggerFactory.getLogger(PortForwards.class);
@@ -24,18 +24,18 @@ final class PortForwards {
         this.monitor = monitor;
     }
 
-    /** Opens all; throws if one cannot be. */
+    /** Opens all ports, or throws if one cannot be opened. */
     void openNow() {
         for (String rule : rules()) {
             String answer = add(rule);
             if (!answer.isEmpty()) {
                 throw new MachineException(
-                        "a port of this host cannot lead to the guest, is it in use? QEMU says: " + answer);
+                        "cannot publish a port: check whether it is already in use on this host. QEMU reported: " + answer);
             }
         }
     }
 
-    /** Opens each as soon as it can be, for half a minute. */
+    /** Opens the ports in the background, retrying for 30 seconds. */
     void openWhenFree() {
         List<String> rules = rules();
         if (rules.isEmpty()) {
@@ -58,12 +58,12 @@ final class PortForwards {
             }
             if (!left.isEmpty()) {
                 LOG.warn(
-                        "VM {}: ports of this host are in use and do not lead to it: {}",
+                        "VM {}: cannot publish these ports, because they are in use on this host: {}",
                         spec.machine().name(),
                         left);
             }
         } catch (MachineException e) {
-            LOG.debug("VM {} is gone before its ports were free", spec.machine().name());
+            LOG.debug("VM {} exited before its ports became free", spec.machine().name());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
@@ -73,7 +73,7 @@ final class PortForwards {
         return spec.parts().stream().flatMap(part -> part.forwards().stream()).toList();
     }
 
-    /** What QEMU answers, nothing when all is well. */
+    /** Returns QEMU's error message, or an empty string on success. */
     private String add(String rule) {
         return monitor.tell("hostfwd_add " + rule, TIMEOUT_MS);
     }

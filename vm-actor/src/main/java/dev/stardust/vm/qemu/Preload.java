@@ -9,24 +9,24 @@ import java.nio.file.StandardCopyOption;
 import java.util.HashMap;
 import java.util.Map;
 
-/** What is loaded into QEMU to keep it from what it would do unasked: src/qemu/preload.c. */
+/** Sets up the LD_PRELOAD library (src/qemu/preload.c) that changes how QEMU maps guest RAM. */
 final class Preload {
     private static final String LIBRARY = "preload.so";
 
     private Preload() {}
 
     /**
-     * QEMU's environment.
+     * Writes the library and returns QEMU's environment.
      *
-     * @param folder where the library may be put
-     * @param base the file that a clone's RAM starts as, which QEMU may not write, or null
+     * @param folder the directory for the library
+     * @param base the read-only file with a clone's initial RAM, or null
      */
     static Map<String, String> environment(Path folder, Path base) throws IOException {
         Path library = folder.resolve(LIBRARY);
         try (InputStream in = Preload.class.getResourceAsStream(LIBRARY)) {
             Files.copy(in, library, StandardCopyOption.REPLACE_EXISTING);
         }
-        // QEMU runs in that folder, whose path may have the blank or colon that ends a name here.
+        // Use a relative path: QEMU runs in that directory, and LD_PRELOAD would split its path at a space or colon.
         Map<String, String> environment = new HashMap<>(Map.of("LD_PRELOAD", "./" + LIBRARY));
         if (base != null) {
             environment.put("STARDUST_BASE", base.toString());

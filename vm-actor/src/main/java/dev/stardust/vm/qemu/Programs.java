@@ -11,13 +11,13 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** Programs of this machine. */
+/** Finds external programs on the host's PATH and restricts their environment. */
 public final class Programs {
     private static final String USUAL = "/usr/bin:/bin";
 
     private Programs() {}
 
-    /** Where a program is, by the PATH. */
+    /** Searches the PATH for a program. */
     public static Optional<Path> find(String name) {
         return folders().stream()
                 .flatMap(folder -> Stream.of(name, name + ".exe").map(file -> Path.of(folder.replace("\"", ""), file)))
@@ -26,18 +26,20 @@ public final class Programs {
     }
 
     /**
-     * As {@link #find}.
+     * Finds a required program.
      *
-     * @param debian the package that has it
-     * @throws IOException if it is not there, that says what to install
+     * @param debian the Debian package that provides it
+     * @throws IOException if it is missing; the message names the package
      */
     public static Path require(String name, String debian) throws IOException {
         return find(name)
                 .orElseThrow(() -> new IOException(
-                        "there is no " + name + " in " + folders() + ": install the package " + debian));
+                        "cannot find " + name + " in " + folders() + ": install the package " + debian));
     }
 
-    /** Takes all other variables from a program that is to start. Windows spells them at will, and has no sockets without SystemRoot. */
+    /**
+     * Removes all other environment variables. Case is ignored for Windows, which also needs SystemRoot for sockets.
+     */
     public static void keepOnly(Set<String> variables, ProcessBuilder program) {
         program.environment()
                 .keySet()

@@ -12,28 +12,28 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** The command line of QEMU for a machine. Sockets are named without their folder, which QEMU runs in. */
+/** Builds the QEMU command line for a machine. Socket paths are relative, because QEMU runs in the VM's directory. */
 final class QemuCommand {
-    /** Of Debian's package qemu-system-x86. */
+    /** From the Debian package qemu-system-x86. */
     static final String PROGRAM = "qemu-system-x86_64";
 
-    /** The port of the guest's agent; docs/internals/formats-agent.md. */
+    /** The virtio-serial port of the guest agent; see docs/internals/formats-agent.md. */
     static final String AGENT_PORT = "dev.stardust.agent";
 
     static final String MONITOR_SOCKET = "qmp.sock";
     static final String SERIAL_SOCKET = "serial.sock";
     static final String DISK_SOCKET = "nbd.sock";
     static final String STATE_SOCKET = "state.sock";
-    /** Another one: QEMU deletes the one that it listened at only after it has told that it has the state. */
+    /** Separate from {@link #STATE_SOCKET}, which QEMU deletes only after it has reported that the state is loaded. */
     static final String SAVED_SOCKET = "saved.sock";
 
-    /** Where the node reaches the guest's agent. */
+    /** The socket through which the node reaches the guest agent. */
     static final String AGENT_SOCKET = "agent.sock";
 
-    /** The object that RAM is in, and so QEMU's name of that block in a state. */
+    /** The id of the memory backend, which is also the RAM block's name in a saved state. */
     static final String RAM = "ram";
 
-    /** RAM from this size on has but a part of it below 4 GiB. */
+    /** From this size on, only part of the RAM is below 4 GiB. */
     private static final long LEAST_SPLIT_BYTES = 0xb000_0000L;
 
     private static final long SPLIT_LOW_BYTES = 2L << 30;
@@ -46,11 +46,11 @@ final class QemuCommand {
     }
 
     /**
-     * The words behind the program's name.
+     * Returns the arguments, without the program name.
      *
-     * @param type which of its machines QEMU is to make
-     * @param memory the file that RAM is in; null on other systems than Linux, where QEMU keeps it to itself
-     * @param incoming whether the machine waits for a state
+     * @param type the QEMU machine type
+     * @param memory the file that backs RAM; null on systems other than Linux, where QEMU's RAM is private
+     * @param incoming whether QEMU waits for a saved state
      */
     static List<String> of(QemuSpec spec, Accelerator accelerator, String type, String memory, boolean incoming) {
         QemuCommand command = new QemuCommand(spec);
@@ -65,7 +65,7 @@ final class QemuCommand {
         return command.words;
     }
 
-    /** Where this machine has its RAM, which is in its file without a gap (QEMU's hw/i386/pc_q35.c). */
+    /** Returns the guest-physical RAM layout, as in QEMU's hw/i386/pc_q35.c. The backing file has no gap. */
     static MemoryLayout memoryLayout(MachineSpec machine) {
         long bytes = (long) machine.memoryMib() << 20;
         return MemoryLayout.split(bytes, bytes < LEAST_SPLIT_BYTES ? bytes : SPLIT_LOW_BYTES);
@@ -85,7 +85,7 @@ final class QemuCommand {
         if (memory != null) {
             add("-sandbox", "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny");
         }
-        // The guest is over when it asks for a reset, as on KVM.
+        // A guest reset ends the machine, as on our own VMM.
         add("-no-reboot", "-S", "-vga", "none");
         add("-machine", type + (memory == null ? "" : ",memory-backend=" + RAM) + ",vmport=off,smm=off");
         String room = ",tb-size=" + Accelerator.translationMib(machine.memoryMib());
@@ -95,14 +95,14 @@ final class QemuCommand {
         if (memory != null) {
             add(
                     "-object",
-                    // Not with other machines: a clone keeps what it writes to itself, see preload.c.
+                    // Despite share=on, a clone's writes stay private; see preload.c.
                     "memory-backend-file,id=" + RAM + ",size=" + machine.memoryMib() + "M,mem-path=" + escaped(memory)
                             + ",share=on");
         }
         add("-chardev", "socket,id=monitor,path=" + MONITOR_SOCKET, "-mon", "chardev=monitor,mode=control");
     }
 
-    /** Named models, which are the same everywhere: what a host's own CPU has would bind a guest to it. */
+    /** Prefers named CPU models, which are identical on all hosts. Host-specific features would prevent migration. */
     private static String cpu(CpuTemplate template, Accelerator accelerator) {
         if (template == CpuTemplate.X86_64_V3) {
             return "Haswell-noTSX,-pcid,-tsc-deadline,-invpcid,-spec-ctrl";
@@ -123,8 +123,7 @@ final class QemuCommand {
         if (boot.initrd() != null) {
             add("-initrd", boot.initrd().toString());
         } else if (!boot.modules().isEmpty()) {
-            BootLoader.requireTakesModules(boot.kernel()); // Else QEMU would take them for an initrd.
-            // They lie in the folder that it runs in, whose path may have the blank that ends a name here.
+            BootLoader.requireTakesModules(boot.kernel()); // The check stops QEMU from treating modules as an initrd. Paths are relative, because QEMU splits this value at a space.
             add(
                     "-initrd",
                     boot.modules().stream()
@@ -185,14 +184,14 @@ final class QemuCommand {
 
     private void others() {
         spec.parts().stream().filter(part -> part.drive() == null).forEach(part -> words.addAll(part.words()));
-        // Linux tells of its panics there.
+        // Linux reports kernel panics through this device.
         add("-device", "pvpanic,events=1");
     }
 
-    /** QEMU takes a comma in a value when it is there twice. */
+    /** Escapes commas in an option value by doubling them. */
     static String escaped(String value) {
         if (value.indexOf('\n') >= 0) {
-            throw new MachineException("the path " + value + " has a line break, which QEMU cannot take");
+            throw new MachineException("the path " + value + " contains a line break, which QEMU does not support");
         }
         return value.replace(",", ",,");
     }

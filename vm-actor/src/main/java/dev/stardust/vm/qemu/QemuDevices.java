@@ -8,15 +8,15 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** The devices of a machine of QEMU, as far as it tells of them. */
+/** Builds device reports from the statistics that QEMU provides. */
 final class QemuDevices {
     private QemuDevices() {}
 
     /**
-     * All, disks first.
+     * Returns the reports of all devices, disks first.
      *
-     * @param blocks what {@code query-blockstats} said
-     * @param lines what {@code query-chardev} said
+     * @param blocks the result of {@code query-blockstats}
+     * @param lines the result of {@code query-chardev}
      */
     static List<DeviceReport> reports(QemuSpec spec, JsonNode blocks, JsonNode lines) {
         List<DeviceReport> reports = new ArrayList<>();
@@ -37,12 +37,12 @@ final class QemuDevices {
         return new DeviceReport(name, !fault.isEmpty(), fault.isEmpty() ? 0 : 1, fault, metrics);
     }
 
-    /** A device that another program serves has a line to it of the same name. */
+    /** A vhost-user device has a chardev of the same name, which disconnects when its backend exits. */
     private static String fault(JsonNode lines, String name) {
         for (JsonNode line : lines) {
             if (line.path("label").asText().equals(name)
                     && line.path("filename").asText().startsWith("disconnected:")) {
-                return "the program that serves it has ended: stop and start the VM";
+                return "the host process that serves this device has exited: stop the VM and start it again";
             }
         }
         return "";
@@ -51,7 +51,7 @@ final class QemuDevices {
     private static SortedMap<String, Long> counters(JsonNode blocks, String node) {
         SortedMap<String, Long> counters = new TreeMap<>();
         for (JsonNode block : blocks) {
-            // A limited disk is a filter above its node.
+            // A rate-limited disk has a throttle filter above its block node.
             if (block.path("node-name").asText().equals(node)
                     || block.path("node-name").asText().equals(node + "-limited")) {
                 JsonNode stats = block.path("stats");

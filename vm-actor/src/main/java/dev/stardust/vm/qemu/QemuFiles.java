@@ -6,9 +6,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** The files of the system that QEMU takes, beside those that any program does. */
+/** Adds the Landlock rules for the system files that QEMU needs. */
 public final class QemuFiles {
-    /** Firmware, and what it asks for networks: names of hosts. */
+    /** Firmware, name resolution files and CPU information. */
     private static final List<String> READ = List.of(
             "/usr/share/qemu",
             "/usr/share/seabios",
@@ -23,7 +23,7 @@ public final class QemuFiles {
 
     private QemuFiles() {}
 
-    /** Allows them to a worker and to the QEMU that it starts. */
+    /** Allows these files for a worker or its QEMU. */
     public static void add(Landlock files) throws IOException {
         for (String path : READ) {
             if (Files.exists(Path.of(path))) {

@@ -6,14 +6,14 @@ import dev.stardust.hypervisor.sandbox.Landlock;
 import java.util.function.LongConsumer;
 
 /**
- * What a host gives to its machines of QEMU.
+ * The host-specific settings and callbacks for a QEMU machine.
  *
- * @param accelerator what runs the guest's code
- * @param hasher tells pages apart
- * @param files all that the machine's QEMU may open, or null for whatever this process may
- * @param afterStart hears the process id once QEMU runs and will not be started again for this machine
+ * @param accelerator the QEMU accelerator
+ * @param hasher hashes pages for dirty tracking
+ * @param files the Landlock rules for QEMU, or null to inherit this process's access
+ * @param afterStart receives the pid once the machine's final QEMU process runs
  */
 public record QemuHost(Accelerator accelerator, PageHasher hasher, Landlock files, LongConsumer afterStart) {
-    /** Of a page, for those who hash. */
+    /** The page size used for hashing. */
     static final int PAGE_BYTES = DirtyBitmap.PAGE_SIZE;
 }

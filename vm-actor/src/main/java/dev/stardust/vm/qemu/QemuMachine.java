@@ -24,9 +24,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A machine that is a process of QEMU, driven by this one: its RAM is a memory file that both map, its disks are served to it,
- * its state is QEMU's migration stream without RAM. The calls of {@link dev.stardust.hypervisor.machine.Machine} are done one
- * after the other on a thread of the machine.
+ * A machine that runs in a QEMU process controlled by the worker. Both processes map its RAM from one file, and the
+ * worker serves its disks over NBD. Its saved state is QEMU's migration stream without RAM. The calls of {@link
+ * dev.stardust.hypervisor.machine.Machine} run sequentially on one thread per machine.
  */
 public final class QemuMachine implements LocalMachine {
     private static final Logger LOG = LoggerFactory.getLogger(QemuMachine.class);
@@ -36,19 +36,19 @@ public final class QemuMachine implements LocalMachine {
     private final MachineLife life;
     private final QemuParts parts;
 
-    /** How the guest ended, when QEMU has told; on the monitor's thread. */
+    /** The guest's shutdown reason, set on the monitor's thread. */
     private volatile String guestEnd = "";
 
     private volatile CompletableFuture<Void> stopped = new CompletableFuture<>();
 
-    /** Whether the next time that the guest stops or goes on begins or ends the pause of a migration. */
+    /** Whether the next STOP or RESUME event marks the start or the end of a migration's downtime. */
     private volatile boolean moves;
 
-    // Of operations.
+    // Used only on the machine's thread.
     private WriteLog dirty;
     private boolean hasKernel;
 
-    /** What was saved since the guest stood still: QEMU tells its state once only until it has gone on. */
+    /** The state saved during the current pause. QEMU can produce it only once per pause. */
     private MachineState saved;
 
     private QemuMachine(QemuSpec spec, List<BlockBackend> disks, MachineListener listener, QemuHost host)
@@ -60,11 +60,11 @@ public final class QemuMachine implements LocalMachine {
     }
 
     /**
-     * Builds a machine and starts its process, in which nothing runs before {@link #resume()}.
+     * Creates a machine and starts its process. The guest does not run until {@link #resume()}.
      *
-     * @param disks the disks of the spec in order; they belong to the machine once it is built, as its drives do
-     * @param listener hears of every change of phase
-     * @throws IOException if it cannot be built, in words for the user; nothing is left behind
+     * @param disks the spec's disks in order; on success the machine owns them and its drives
+     * @param listener receives every phase change
+     * @throws IOException with a message for the user; nothing is left behind
      */
     public static QemuMachine create(QemuSpec spec, List<BlockBackend> disks, MachineListener listener, QemuHost host)
             throws IOException {
@@ -76,7 +76,7 @@ public final class QemuMachine implements LocalMachine {
         return spec.machine().name();
     }
 
-    /** The id of its QEMU's process. */
+    /** Returns the pid of the QEMU process. */
     public long processId() {
         return parts.process().pid();
     }
@@ -99,7 +99,7 @@ public final class QemuMachine implements LocalMachine {
     @Override
     public CompletionStage<Void> pressPowerButton() {
         return life.submit("press the power button of", () -> {
-            life.require(Phase.RUNNING, "does not run");
+            life.require(Phase.RUNNING, "is not running");
             command("system_powerdown");
         });
     }
@@ -112,7 +112,7 @@ public final class QemuMachine implements LocalMachine {
     @Override
     public CompletionStage<List<DeviceReport>> devices() {
         return life.submit(
-                "look at the devices of",
+                "query the devices of",
                 () -> QemuDevices.reports(
                         spec,
                         parts.monitor().execute("query-blockstats", none(), COMMAND_MS),
@@ -164,8 +164,8 @@ public final class QemuMachine implements LocalMachine {
             moves = false;
         });
         if (spec.machine().base() != null) {
-            // Not on this thread, which the commit waits for.
-            var unused = life.submit("give back memory of", () -> {
+            // Asynchronous, because the migration's commit waits for this thread.
+            var unused = life.submit("release the memory of", () -> {
                 if (life.running() && dirty == null) {
                     parts.forgetFilled();
                 }
@@ -181,7 +181,7 @@ public final class QemuMachine implements LocalMachine {
 
     @Override
     public void expectState() {
-        life.operate("make ready", () -> {
+        life.operate("prepare to restore", () -> {
             try {
                 parts.state().expect();
             } catch (IOException e) {
@@ -190,7 +190,7 @@ public final class QemuMachine implements LocalMachine {
         });
     }
 
-    /** QEMU is asked for the state of a guest that runs: it has begun when it stops that. */
+    /** Starts the save while the guest still runs and lets QEMU pause it, which shortens the downtime. */
     @Override
     public MachineState pauseAndSave(Runnable paused, Runnable meanwhile) {
         return life.operate("pause and save", () -> {
@@ -227,7 +227,7 @@ public final class QemuMachine implements LocalMachine {
 
     @Override
     public void startDirtyLog() {
-        life.operate("log the writes of", () -> {
+        life.operate("track the dirty pages of", () -> {
             awaitKernel();
             forgetWrites();
             dirty = parts.logWrites();
@@ -236,12 +236,12 @@ public final class QemuMachine implements LocalMachine {
 
     @Override
     public void stopDirtyLog() {
-        life.operate("stop logging the writes of", this::forgetWrites);
+        life.operate("stop tracking the dirty pages of", this::forgetWrites);
     }
 
-    /** Whether the log of its writes is by hashes, and so tells all that was touched at the end. */
+    /** Whether dirty pages are found by hashing. The final round then reports every touched page. */
     public boolean logsByHash() {
-        return life.operate("ask for the log of", () -> dirty instanceof DirtyByHash);
+        return life.operate("query the dirty page tracking of", () -> dirty instanceof DirtyByHash);
     }
 
     private void forgetWrites() {
@@ -253,9 +253,9 @@ public final class QemuMachine implements LocalMachine {
 
     @Override
     public void collectDirty(DirtyBitmap into) {
-        life.operate("collect the writes of", () -> {
+        life.operate("collect the dirty pages of", () -> {
             if (dirty == null) {
-                throw new MachineException("its writes are not being logged");
+                throw new MachineException("dirty page tracking is not enabled");
             }
             dirty.collect(into, life.running());
         });
@@ -289,7 +289,10 @@ public final class QemuMachine implements LocalMachine {
         standsStill();
     }
 
-    /** Before a guest that runs is stopped, since it may be saved then; and before it is copied, lest its kernel go in the pause. */
+    /**
+     * Called before a pause, which may lead to a save, and before pre-copy, so that the kernel is not copied during
+     * downtime.
+     */
     private void awaitKernel() {
         if (!hasKernel && life.running()) {
             KernelHandover.await(spec.machine(), parts.monitor());
@@ -332,7 +335,7 @@ public final class QemuMachine implements LocalMachine {
         return JsonNodeFactory.instance.objectNode();
     }
 
-    /** What QEMU tells by itself, on the monitor's thread. */
+    /** Handles a QEMU event on the monitor's thread. */
     private void heard(JsonNode event) {
         String name = event.path("event").asText();
         if (name.equals("SHUTDOWN")) {
@@ -345,7 +348,7 @@ public final class QemuMachine implements LocalMachine {
         } else if (moves && (name.equals("STOP") || name.equals("RESUME"))) {
             moves = false;
             stopped.complete(null);
-            // An emulated guest's clock stands still with it, so only QEMU can tell.
+            // An emulated guest's clock stops while it is paused, so only QEMU can measure the downtime.
             JsonNode time = event.path("timestamp");
             LOG.info(
                     "migration of {}: {} at {} us",
@@ -356,13 +359,13 @@ public final class QemuMachine implements LocalMachine {
         }
     }
 
-    /** QEMU is over, on a thread of its own. */
+    /** Handles the exit of QEMU, on a separate thread. */
     private void processEnded(int status, String lastWords) {
         if (status == 0 && !guestEnd.isEmpty()) {
             life.end(Phase.ENDED, guestEnd);
         } else {
-            String how = status > 128 ? "of signal " + (status - 128) : "with exit status " + status;
-            life.end(Phase.FAILED, "QEMU ended " + how + (lastWords.isEmpty() ? "" : ": " + lastWords));
+            String how = status > 128 ? "on signal " + (status - 128) : "with exit status " + status;
+            life.end(Phase.FAILED, "QEMU exited " + how + (lastWords.isEmpty() ? "" : ": " + lastWords));
         }
     }
 }

@@ -6,14 +6,15 @@ import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import java.util.List;
 
 /**
- * A device of a machine of QEMU beside its disks.
+ * A device of a QEMU machine other than a disk.
  *
- * @param name what reports call it
- * @param words of QEMU's command line
- * @param drive what is in it, which QEMU has as the block node {@code name}; it belongs to the machine; null if it is no drive
- * @param socket where QEMU listens for it, in the machine's folder, or null
- * @param forwards QEMU's rules for ports of the host that lead to the guest
- * @param control takes what {@link dev.stardust.hypervisor.machine.Machine#tell} tells it
+ * @param name its name in reports
+ * @param words its QEMU command line arguments
+ * @param drive the medium, served as the block node {@code name} and owned by the machine; null if this is not a
+ *     drive
+ * @param socket the socket on which QEMU listens for it, in the machine's directory, or null
+ * @param forwards QEMU hostfwd rules for published ports
+ * @param control handles {@link dev.stardust.hypervisor.machine.Machine#tell} for this device
  */
 public record QemuPart(
         String name, List<String> words, BlockBackend drive, String socket, List<String> forwards, Control control) {
@@ -22,43 +23,43 @@ public record QemuPart(
         forwards = List.copyOf(forwards);
     }
 
-    /** QEMU's monitor, as far as a device may use it. */
+    /** The part of QEMU's monitor that a device may use. */
     @FunctionalInterface
     public interface Commands {
-        /** Throws {@link MachineException} with QEMU's words if it refuses. */
+        /** Throws {@link MachineException} with QEMU's error message. */
         void execute(String command, ObjectNode arguments);
     }
 
-    /** See {@link #control}. */
+    /** Changes a setting of a running device. */
     @FunctionalInterface
     public interface Control {
-        /** Throws {@link MachineException} that says why it cannot be so. */
+        /** Throws {@link MachineException} if the values cannot be applied. */
         void tell(Commands monitor, long... numbers);
     }
 
-    /** One with these words alone. */
+    /** Creates a device that needs only command line arguments. */
     public static QemuPart of(String name, String... words) {
         return new QemuPart(name, List.of(words), null, null, List.of(), (monitor, numbers) -> {
-            throw new MachineException("there is nothing to set");
+            throw new MachineException("this device has no runtime settings");
         });
     }
 
-    /** The same with that in it. */
+    /** Returns a copy with that medium. */
     public QemuPart drive(BlockBackend other) {
         return new QemuPart(name, words, other, socket, forwards, control);
     }
 
-    /** The same that listens there. */
+    /** Returns a copy with that socket. */
     public QemuPart socket(String other) {
         return new QemuPart(name, words, drive, other, forwards, control);
     }
 
-    /** The same with ports. */
+    /** Returns a copy with published ports. */
     public QemuPart forwards(List<String> other) {
         return new QemuPart(name, words, drive, socket, other, control);
     }
 
-    /** The same that takes numbers. */
+    /** Returns a copy with a handler for runtime settings. */
     public QemuPart told(Control other) {
         return new QemuPart(name, words, drive, socket, forwards, other);
     }
@@ -68,7 +69,7 @@ public record QemuPart(
         return words.stream().anyMatch(word -> word.startsWith("virtio-balloon-"));
     }
 
-    /** Whether another process than QEMU writes to the guest's memory for it. */
+    /** Whether a vhost-user backend outside QEMU writes to guest memory for this device. */
     boolean isServedOutside() {
         return words.stream().anyMatch(word -> word.startsWith("vhost-user-"));
     }

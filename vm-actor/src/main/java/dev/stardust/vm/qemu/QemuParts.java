@@ -30,7 +30,7 @@ import java.util.concurrent.CompletionException;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
-/** The parts of one machine: memory, disk server, console, and the process of QEMU with its monitor. */
+/** Owns the resources of one QEMU machine: memory, NBD server, console, and the QEMU process with its monitor. */
 final class QemuParts {
     private final QemuSpec spec;
     private final QemuHost host;
@@ -38,15 +38,15 @@ final class QemuParts {
     private final List<BlockBackend> backends;
     private final PatientDisks patience;
 
-    /** All but the disks themselves, which stay the caller's until the machine is built. */
+    /** Excludes the disks, which the caller owns until the machine has been created. */
     private final Resources resources;
 
     private final RunningQemu qemu;
 
-    /** Null while it is open whether a clone's RAM is its base's or a copy of it. */
+    /** Null for a clone until it is decided whether its RAM maps the base or copies it. */
     private GuestMemory memory;
 
-    /** The start of its process, null until that has begun; what follows is set when it is over. */
+    /** The start of the process, null until it has begun. The following field is set when it completes. */
     private volatile CompletableFuture<Void> started;
 
     private BasePages basePages;
@@ -97,11 +97,11 @@ final class QemuParts {
     }
 
     /**
-     * Makes them. The process of a machine with a kernel is there at once; that of another starts while its RAM is filled. With a base,
-     * what becomes of its RAM is seen when a state is restored or its memory is asked for.
+     * Creates the resources. With a kernel, QEMU starts before this returns. Without one, it starts while the RAM is
+     * being filled. With a base, it starts when a state is restored or the memory is first requested.
      *
-     * @param space is told of requests that wait for space
-     * @param ended hears the exit status and last words of the process
+     * @param space is notified of requests that wait for disk space
+     * @param ended receives the exit status and the last output of the process
      */
     static QemuParts build(
             QemuSpec spec,
@@ -160,7 +160,7 @@ final class QemuParts {
         qemu.start(memory.path(), true, Preload.environment(spec.folder(), null), resources);
     }
 
-    /** What a state of it fits. */
+    /** Returns the properties that a saved state must match. */
     QemuState kind() {
         return new QemuState(spec.machine().memoryMib(), spec.machine().vcpus(), host.accelerator());
     }
@@ -194,7 +194,7 @@ final class QemuParts {
         return qemu.state();
     }
 
-    /** What the disks' requests do that find no space. */
+    /** Returns the retry policy of the disks. */
     PatientDisks patience() {
         return patience;
     }
@@ -204,7 +204,7 @@ final class QemuParts {
         return qemu.forwards();
     }
 
-    /** RAM as this process sees it; that of a clone which has not begun becomes a copy of its base, to be written to. */
+    /** Returns this process's view of the RAM. A clone that has not started gets a writable copy of its base. */
     synchronized GuestMemory memory() {
         if (!HostSystem.IS_LINUX) {
             throw new MachineException(HostSystem.needsLinux("to read a guest's memory"));
@@ -220,7 +220,7 @@ final class QemuParts {
         return memory;
     }
 
-    /** As {@link #memory}, but a clone's stays its base's but for what is {@link #filled}. */
+    /** Like {@link #memory}, but a clone keeps sharing its base, except for the pages passed to {@link #filled}. */
     synchronized GuestMemory memoryToFill() {
         try {
             startClone(true);
@@ -237,7 +237,7 @@ final class QemuParts {
         }
     }
 
-    /** A clone that runs has them, and this process need not. */
+    /** Drops this process's copy of the filled pages, which the running clone now has. */
     void forgetFilled() {
         if (basePages != null) {
             memory.revert();
@@ -256,7 +256,7 @@ final class QemuParts {
         }
     }
 
-    /** Puts a state in. A clone whose memory nobody asked for shares the pages of its base with others. */
+    /** Loads a saved state. A clone whose memory was never requested shares the pages of its base. */
     synchronized void restore(byte[] stream, boolean runs) {
         try {
             MachineTypes.requireSame(stream, MachineTypes.here());
@@ -268,7 +268,7 @@ final class QemuParts {
         qemu.restore(stream, runs);
     }
 
-    /** Begins a log of the guest's writes; from then on {@link GuestMemory#addTouched} knows of all before it. */
+    /** Starts dirty page tracking. Afterwards {@link GuestMemory#addTouched} includes all earlier writes. */
     WriteLog logWrites() {
         long bytes = memory().sizeBytes();
         awaitStart();
@@ -286,14 +286,14 @@ final class QemuParts {
         }
     }
 
-    /** What to do before this process looks at RAM: QEMU keeps a clone's own pages to itself. */
+    /** Updates this process's view of a clone's private pages. Call it before reading RAM. */
     void refresh() {
         if (basePages != null) {
             basePages.refresh();
         }
     }
 
-    /** Ends QEMU, brings the disks to stable storage, frees everything. */
+    /** Stops QEMU, flushes the disks and releases all resources. */
     void close() {
         if (started != null) {
             started.exceptionally(told -> null).join();

@@ -18,8 +18,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A process of QEMU. The kernel kills it when the thread that
- * started it ends, which only this process's end brings about before its own: none outlives its worker.
+ * A QEMU child process. The kernel kills it when the thread that started it exits. That thread lives as long as QEMU,
+ * so QEMU is killed exactly when its worker dies.
  */
 final class QemuProcess {
     private static final Logger LOG = LoggerFactory.getLogger(QemuProcess.class);
@@ -38,13 +38,13 @@ final class QemuProcess {
     }
 
     /**
-     * Starts it.
+     * Starts the process.
      *
      * @param words its command line
-     * @param input the file that is its standard input
-     * @param folder where it runs
-     * @param environment what it gets beside PATH
-     * @param files all that it may open, or null for whatever this process may
+     * @param input the file for its standard input
+     * @param folder its working directory
+     * @param environment additional environment variables
+     * @param files its Landlock rules, or null to inherit this process's access
      */
     static QemuProcess start(
             String name, List<String> words, Path input, Path folder, Map<String, String> environment, Landlock files)
@@ -63,7 +63,7 @@ final class QemuProcess {
             return qemu;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new IOException("interrupted while QEMU was started", e);
+            throw new IOException("interrupted while starting QEMU", e);
         } catch (ExecutionException e) {
             throw new IOException("cannot start QEMU: " + e.getCause().getMessage(), e.getCause());
         }
@@ -75,7 +75,7 @@ final class QemuProcess {
         thread.start();
     }
 
-    /** The thread whose end would be QEMU's. It may do no more than that, so it calls no listeners. */
+    /** Runs on QEMU's parent thread. Landlock restricts this thread like QEMU, so it calls no listeners. */
     private void live(ProcessBuilder builder, Landlock files) {
         Process process;
         try {
@@ -93,12 +93,12 @@ final class QemuProcess {
                 status.complete(process.waitFor());
                 return;
             } catch (InterruptedException e) {
-                LOG.warn("nobody may interrupt the thread of a QEMU");
+                LOG.warn("ignoring an interrupt of QEMU's parent thread");
             }
         }
     }
 
-    /** Has somebody told its exit status, above 128 for a signal's number, when it is over. */
+    /** Registers a listener for the exit status. A status above 128 is 128 plus a signal number. */
     void onExit(IntConsumer listener) {
         var unused = exit.thenAccept(listener::accept);
     }
@@ -107,12 +107,12 @@ final class QemuProcess {
         return started.join().pid();
     }
 
-    /** Kills it if it runs. */
+    /** Kills the process if it is running. */
     void kill() {
         started.join().destroyForcibly();
     }
 
-    /** Whether it ended in that time. */
+    /** Returns whether the process exited within the timeout. */
     boolean awaitExit(long timeoutMs) {
         try {
             exit.get(timeoutMs, TimeUnit.MILLISECONDS);
@@ -127,7 +127,7 @@ final class QemuProcess {
         }
     }
 
-    /** The end of what it said. */
+    /** Returns the end of the process's output. */
     String lastWords() {
         synchronized (lastWords) {
             return lastWords.toString().strip();
@@ -146,7 +146,7 @@ final class QemuProcess {
                 }
             }
         } catch (IOException e) {
-            LOG.debug("QEMU of {} says no more: {}", name, e.getMessage());
+            LOG.debug("cannot read the output of QEMU for {}: {}", name, e.getMessage());
         } finally {
             exit.complete(status.join());
         }

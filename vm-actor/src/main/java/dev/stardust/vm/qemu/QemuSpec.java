@@ -6,12 +6,12 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * What a machine of QEMU is made of. Its devices are of the same kinds as those of a machine of KVM, and pinned: two
- * machines of equal specs understand each other's state, on whatever hosts.
+ * The configuration of a QEMU machine. It offers the same kinds of devices as Stardust's own VMM, in fixed slots, so
+ * machines with equal specs can load each other's state on any host.
  *
- * @param machine CPUs, memory, disks, what to start, logs and consoles
- * @param folder its sockets are there
- * @param parts its other devices, in the order of their slots but for drives, which come before
+ * @param machine CPUs, memory, disks, boot configuration, logs and consoles
+ * @param folder the directory for its sockets
+ * @param parts its other devices in slot order, except that drives come first
  */
 public record QemuSpec(MachineSpec machine, Path folder, List<QemuPart> parts) {
     public QemuSpec {
@@ -22,7 +22,7 @@ public record QemuSpec(MachineSpec machine, Path folder, List<QemuPart> parts) {
         return folder.resolve(name);
     }
 
-    /** The drives among its devices. */
+    /** Returns the devices that are drives. */
     List<QemuPart> drives() {
         return parts.stream().filter(part -> part.drive() != null).toList();
     }

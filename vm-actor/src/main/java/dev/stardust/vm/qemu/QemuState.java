@@ -9,19 +9,19 @@ import java.util.Locale;
 import java.util.zip.CRC32C;
 
 /**
- * The envelope of a machine's state: QEMU's own migration stream, without RAM, and what kind of machine it is of
- * (docs/internals/formats-vmm.md).
+ * Wraps and validates the saved state of a QEMU machine: QEMU's migration stream without RAM, behind a header that
+ * describes the machine (docs/internals/formats-vmm.md).
  *
- * @param memoryMib RAM of the machines that it fits
- * @param vcpus their number of vCPUs
- * @param accelerator what runs their guests' code
+ * @param memoryMib the machine's RAM
+ * @param vcpus its number of vCPUs
+ * @param accelerator its accelerator
  */
 record QemuState(int memoryMib, int vcpus, Accelerator accelerator) {
     private static final int MAGIC = 0x53514453; // "SDQS"
     private static final int VERSION = 1;
     private static final int HEADER_BYTES = 28;
 
-    /** Closes the envelope. */
+    /** Prepends the header to a stream. */
     MachineState seal(byte[] stream) {
         ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + stream.length).order(ByteOrder.LITTLE_ENDIAN);
         bytes.putInt(MAGIC)
@@ -35,16 +35,17 @@ record QemuState(int memoryMib, int vcpus, Accelerator accelerator) {
         return new MachineState(bytes.array());
     }
 
-    /** The stream in a state; refuses what is none, is damaged, or is of another kind of machine. */
+    /**
+     * Extracts the stream. Rejects a state that is not from QEMU, is damaged or is for another machine configuration.
+     */
     byte[] open(MachineState state) {
         ByteBuffer bytes = ByteBuffer.wrap(state.bytes()).order(ByteOrder.LITTLE_ENDIAN);
         if (bytes.remaining() < HEADER_BYTES || bytes.getInt() != MAGIC) {
-            throw new MachineException("the saved machine state is not of QEMU: start it on the hypervisor it is of");
+            throw new MachineException("the saved machine state was not created by QEMU: start the VM on the hypervisor that saved it");
         }
         int version = bytes.getInt();
         if (version != VERSION) {
-            throw new MachineException("the saved machine state has version " + version + ", this Stardust knows "
-                    + VERSION + ": use the Stardust that wrote it");
+            throw new MachineException("the saved machine state has version " + version + ", but this Stardust supports version " + VERSION + ": use the Stardust version that saved it");
         }
         int savedMib = bytes.getInt();
         int savedVcpus = bytes.getInt();
@@ -52,7 +53,7 @@ record QemuState(int memoryMib, int vcpus, Accelerator accelerator) {
         int length = bytes.getInt();
         int checksum = bytes.getInt();
         if (length != bytes.remaining()) {
-            throw new MachineException("the saved machine state is cut off or too long");
+            throw new MachineException("the saved machine state is truncated or too long");
         }
         byte[] stream = new byte[length];
         bytes.get(stream);
@@ -60,14 +61,13 @@ record QemuState(int memoryMib, int vcpus, Accelerator accelerator) {
             throw new MachineException("the saved machine state is damaged: wrong checksum");
         }
         if (savedMib != memoryMib || savedVcpus != vcpus) {
-            throw new MachineException("the saved machine state is of a machine with " + savedMib + " MiB and "
-                    + savedVcpus + " vCPUs; this one has " + memoryMib + " and " + vcpus);
+            throw new MachineException("the saved machine state is for " + savedMib + " MiB and " + savedVcpus + " vCPUs, but this VM has " + memoryMib + " MiB and " + vcpus + " vCPUs");
         }
         requireAccelerator(savedCode);
         return stream;
     }
 
-    /** Each shows a guest another processor, and writes what it alone reads. */
+    /** Accelerators present different CPUs and save incompatible state. */
     private void requireAccelerator(int savedCode) {
         if (savedCode != accelerator.code()) {
             String saved = Arrays.stream(Accelerator.values())
@@ -75,8 +75,7 @@ record QemuState(int memoryMib, int vcpus, Accelerator accelerator) {
                     .findFirst()
                     .map(QemuState::named)
                     .orElse("accelerator-" + savedCode);
-            throw new MachineException("the saved machine state is of qemu/" + saved + "; this machine runs on qemu/"
-                    + named(accelerator) + ": start it on a host that has qemu/" + saved);
+            throw new MachineException("the saved machine state was created on qemu/" + saved + ", but this host uses qemu/" + named(accelerator) + ": start the VM on a host that has qemu/" + saved);
         }
     }
 

@@ -5,18 +5,18 @@ import java.io.IOException;
 import java.util.Set;
 
 /**
- * Whether this host has what machines of QEMU take.
+ * Reports whether this host can run VMs in QEMU.
  *
- * @param usable whether it has
- * @param accelerator what runs guests' code
- * @param why why not, or where QEMU is
+ * @param usable whether the required programs are installed
+ * @param accelerator the accelerator that would be used
+ * @param why the path of QEMU, or the reason why it is unusable
  */
 public record QemuSupport(boolean usable, Accelerator accelerator, String why) {
     /**
-     * Looks for the programs.
+     * Checks for the required programs.
      *
-     * @param wanted what is to run guests' code, or null for what is best
-     * @param kvm whether KVM runs Linux here
+     * @param wanted the accelerator, or null for the best available
+     * @param kvm whether this host's KVM can run Linux
      */
     public static QemuSupport find(Accelerator wanted, boolean kvm) {
         Accelerator accelerator = wanted != null ? wanted : best(HostSystem.HERE, System.getProperty("os.arch"), kvm);
@@ -33,7 +33,7 @@ public record QemuSupport(boolean usable, Accelerator accelerator, String why) {
         }
     }
 
-    /** The machine that it makes, whose saved states fit others of its kind alone. */
+    /** Returns the accelerator and machine type. Saved states are compatible only where this value is equal. */
     public String machine() throws IOException {
         return accelerator + "/" + MachineTypes.here();
     }

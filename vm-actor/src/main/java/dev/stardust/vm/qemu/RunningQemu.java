@@ -15,16 +15,19 @@ import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
-/** The process of a QEMU, and the connections to it. Nothing of it is asked for before its start is over. */
+/**
+ * A QEMU process together with its monitor, serial and migration connections. Use the accessors only after the start
+ * has completed.
+ */
 final class RunningQemu {
     private static final long CONNECT_MS = 30_000;
     private static final long COMMAND_MS = 10_000;
     private static final long QUIT_MS = 2_000;
     private static final long LAST_WORDS_MS = 1_000;
-    /** Has the kernel end QEMU with the thread that started it. */
+    /** The program that makes the kernel kill QEMU when its parent thread exits. */
     static final String KILLER = "setpriv";
 
-    /** RAM is handed over as an open file: QEMU may not look into the process that made it. */
+    /** RAM is passed as standard input, because QEMU may not open the worker's file descriptors. */
     private static final String INPUT = "/proc/self/fd/0";
 
     private static final String NOTHING = ProcessBuilder.Redirect.DISCARD.file().getPath();
@@ -44,7 +47,7 @@ final class RunningQemu {
     private PortForwards forwards;
     private CpuFeatures features;
 
-    /** @param ended hears the exit status and last words of the process */
+    /** @param ended receives the exit status and the last output of the process */
     RunningQemu(
             QemuSpec spec,
             QemuHost host,
@@ -61,10 +64,10 @@ final class RunningQemu {
     }
 
     /**
-     * Starts it, once.
+     * Starts QEMU. Call it only once.
      *
-     * @param shared whether RAM is a memory file of this process, else a base
-     * @param resources take what ends it, also if it does not start
+     * @param shared whether RAM is a memory file of this process rather than a base
+     * @param resources receives the cleanup actions, even if the start fails
      */
     void start(String memoryPath, boolean shared, Map<String, String> environment, Resources resources)
             throws IOException {
@@ -91,7 +94,7 @@ final class RunningQemu {
                     host.files());
             process = begun;
             resources.add(this::end);
-            // Also ends the wait for a connection that will not come.
+            // If QEMU exits early, stop waiting for its connections.
             begun.onExit(status -> {
                 forSerial.giveUp();
                 forMonitor.giveUp();
@@ -99,7 +102,7 @@ final class RunningQemu {
             connect(forSerial, forMonitor);
             begun.onExit(status -> {
                 if (status == 0) {
-                    monitor.awaitEnd(QUIT_MS); // Why it ended is its last event, which another thread reads.
+                    monitor.awaitEnd(QUIT_MS); // The exit reason is in QEMU's last event, which another thread reads.
                 }
                 ended.accept(status, begun.lastWords());
             });
@@ -129,7 +132,7 @@ final class RunningQemu {
 
     private void heard(JsonNode event) {
         if (event.path("event").asText().equals("SHUTDOWN")) {
-            patience.answerAtOnce(); // QEMU ends when none of its requests is under way.
+            patience.answerAtOnce(); // QEMU cannot exit while a disk request is pending.
         }
         if (event.path("event").asText().equals("MIGRATION") && state != null) {
             state.heard(event.path("data").path("status").asText());
@@ -165,18 +168,18 @@ final class RunningQemu {
         return forwards;
     }
 
-    /** Puts a state in, after which the guest runs if it is to. */
+    /** Loads a saved state, and resumes the guest if {@code runs} is true. */
     void restore(byte[] stream, boolean runs) {
         features.requireAllOf(stream);
         try {
             if (runs) {
                 state.expect();
-                // Before the state it says that the guest is to run as soon as it can.
+                // Sending cont before the state makes QEMU resume the guest as soon as it is loaded.
                 var unused = monitor.order("cont", JsonNodeFactory.instance.objectNode());
             }
             state.restore(stream);
         } catch (IOException | MachineException e) {
-            // A QEMU that cannot take a state says why and ends.
+            // If QEMU cannot load a state, it prints the reason and exits.
             boolean told =
                     process.awaitExit(LAST_WORDS_MS) && !process.lastWords().isEmpty();
             throw new MachineException(told ? process.lastWords() : e.getMessage(), e);
@@ -190,7 +193,7 @@ final class RunningQemu {
                 monitor.execute("quit", JsonNodeFactory.instance.objectNode(), QUIT_MS);
             }
         } catch (MachineException e) {
-            // It is killed then.
+            // The process is killed below.
         }
         if (!process.awaitExit(QUIT_MS)) {
             process.kill();

@@ -11,7 +11,7 @@ import org.agrona.concurrent.UnsafeBuffer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Moves bytes between the guest's serial port, a socket of QEMU, and the console, on a thread of its own. */
+/** Copies bytes between the guest's serial port (a QEMU socket) and the console, on its own thread. */
 final class SerialLine implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SerialLine.class);
     private static final int STACK_BYTES = 256 << 10;
@@ -29,7 +29,7 @@ final class SerialLine implements AutoCloseable {
     private final UnsafeBuffer typedView = new UnsafeBuffer(typed, 0, PIECE_BYTES);
     private boolean ended;
 
-    /** Takes over a connection that QEMU has made. */
+    /** Takes ownership of a connection from QEMU. */
     SerialLine(SocketChannel channel, ConsoleBackend console, String name) throws IOException {
         this.channel = channel;
         this.console = console;
@@ -55,7 +55,7 @@ final class SerialLine implements AutoCloseable {
         }
     }
 
-    /** Whether there is a line any more. */
+    /** Copies pending bytes in both directions. Returns false once the connection is closed. */
     private synchronized boolean move() throws IOException {
         if (ended) {
             return false;
@@ -85,7 +85,7 @@ final class SerialLine implements AutoCloseable {
         key.interestOps(SelectionKey.OP_READ | (typed.hasRemaining() ? SelectionKey.OP_WRITE : 0));
     }
 
-    /** Takes what the guest, which stands still, has printed before: it is in the log then. */
+    /** Writes the remaining output of a paused guest to the log. */
     synchronized void drain() {
         try {
             if (!ended) {

@@ -17,33 +17,34 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
 
-/** Takes a machine's state from QEMU's migration stream, and puts one in, over sockets in the machine's folder. */
+/**
+ * Saves and loads a QEMU machine's state through QEMU's migration protocol, over sockets in the machine's directory.
+ */
 final class StateStream implements AutoCloseable {
     private static final long TIMEOUT_MS = 30_000;
     private static final String COMPLETED = "completed";
     private static final Set<String> ENDS = Set.of(COMPLETED, "failed", "cancelled");
 
-    /** Fits a frame of the worker's protocol. */
+    /** The state must fit in one frame of the worker protocol. */
     private static final int MAX_BYTES = 15 << 20;
 
-    /** A socket in memory is as fast as the host; QEMU's own limit is made for networks. */
+    /** Effectively disables QEMU's bandwidth limit, which is meant for networks. */
     private static final long BYTES_PER_S = 1L << 40;
 
     private final Monitor monitor;
     private final Path folder;
 
-    /** How the migration under way has ended, in QEMU's word. */
+    /** The final status of the current migration, as QEMU reports it. */
     private volatile CompletableFuture<String> end = new CompletableFuture<>();
 
     private SocketChannel incoming;
 
-    /** Of a machine with that folder. */
     StateStream(Monitor monitor, Path folder) {
         this.monitor = monitor;
         this.folder = folder;
     }
 
-    /** @param shared whether RAM is in a shared file, and so left out by both ends */
+    /** @param shared whether RAM is in a shared file and is therefore left out of the stream */
     void prepare(boolean shared) {
         ObjectNode arguments = JsonNodeFactory.instance.objectNode();
         ArrayNode capabilities = arguments.putArray("capabilities");
@@ -55,14 +56,14 @@ final class StateStream implements AutoCloseable {
         monitor.execute("migrate-set-parameters", limits, TIMEOUT_MS);
     }
 
-    /** QEMU has told the status of its migration. */
+    /** Handles a migration status event from QEMU. */
     void heard(String status) {
         if (ENDS.contains(status)) {
             end.complete(status);
         }
     }
 
-    /** The state of a machine that stands still. */
+    /** Saves the state of a paused machine. */
     byte[] save() throws IOException {
         try (SocketChannel channel = beginSave()) {
             return readAll(channel);
@@ -70,9 +71,9 @@ final class StateStream implements AutoCloseable {
     }
 
     /**
-     * The state of a machine that runs, which QEMU stops once it has told what does not change.
+     * Saves the state of a running machine. QEMU pauses the guest after it has sent the static part.
      *
-     * @param meanwhile is given what completes when the state is there, or will not come
+     * @param meanwhile receives a future that completes when the save has finished or failed
      */
     byte[] save(Consumer<CompletableFuture<?>> meanwhile) throws IOException {
         try (SocketChannel channel = beginSave()) {
@@ -104,7 +105,7 @@ final class StateStream implements AutoCloseable {
         }
     }
 
-    /** Has a machine that waits for a state begin to read one. */
+    /** Makes a machine that waits for a state start listening for it. */
     void expect() throws IOException {
         if (incoming != null) {
             return;
@@ -119,7 +120,7 @@ final class StateStream implements AutoCloseable {
         }
     }
 
-    /** Puts a state into a machine that waits for one. */
+    /** Loads a state into a machine that waits for one. */
     void restore(byte[] state) throws IOException {
         expect();
         try (SocketChannel channel = incoming) {
@@ -147,7 +148,7 @@ final class StateStream implements AutoCloseable {
         if (!status.equals(COMPLETED)) {
             var said = monitor.execute("query-migrate", JsonNodeFactory.instance.objectNode(), TIMEOUT_MS);
             throw new MachineException(
-                    "QEMU's state is " + status + ": " + said.path("error-desc").asText("no reason given"));
+                    "the transfer of QEMU's device state ended with status '" + status + "': " + said.path("error-desc").asText("no reason given"));
         }
     }
 

@@ -2,12 +2,12 @@ package dev.stardust.vm.qemu;
 
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 
-/** Tells which pages a guest of QEMU writes, for QEMU keeps its own log to itself. */
+/** Tracks the pages that a QEMU guest writes, because QEMU does not expose its own dirty log. */
 interface WriteLog extends AutoCloseable {
     /** As {@link dev.stardust.hypervisor.machine.LocalMachine#collectDirty}. */
     void collect(DirtyBitmap into, boolean running);
 
-    /** Lets this process see all that the guest has written. */
+    /** Updates this process's view of the RAM with all of the guest's writes. */
     void refresh();
 
     @Override

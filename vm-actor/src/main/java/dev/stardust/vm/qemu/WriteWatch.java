@@ -13,7 +13,10 @@ import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The userfaultfd that a QEMU hands over when it maps its RAM, by which the kernel tells what it writes there: src/qemu/preload.c. */
+/**
+ * Receives the userfaultfd that src/qemu/preload.c sends when QEMU maps its RAM. The kernel uses it to track QEMU's
+ * writes.
+ */
 final class WriteWatch implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(WriteWatch.class);
     private static final String SOCKET = "writes.sock";
@@ -23,14 +26,14 @@ final class WriteWatch implements AutoCloseable {
     private int faults = -1;
     private long address;
 
-    /** Listens in the folder that a QEMU is about to run in. */
+    /** Listens in the directory in which QEMU is about to run. */
     WriteWatch(Path folder) throws IOException {
         path = folder.resolve(SOCKET);
         Files.deleteIfExists(path);
         listener = UnixSocket.listen(path, 1);
     }
 
-    /** Takes what a QEMU that answers has sent before, if its kernel can do it. */
+    /** Receives the descriptor, if the kernel supports it. QEMU sends it before its monitor responds. */
     void take() throws IOException {
         int connection = UnixSocket.accept(listener);
         if (connection >= 0) {
@@ -42,7 +45,7 @@ final class WriteWatch implements AutoCloseable {
         endListening();
     }
 
-    /** Begins a log, where that can be done. */
+    /** Starts kernel-based dirty tracking, if it is available. */
     Optional<ForeignWrites> begin(long pid, long sizeBytes, boolean shared) {
         String why = "this kernel is older than 6.7 or forbids userfaultfd, or QEMU could not load preload.so";
         try {
@@ -52,7 +55,7 @@ final class WriteWatch implements AutoCloseable {
         } catch (NativeException e) {
             why = e.getMessage();
         }
-        LOG.info("what QEMU {} writes is found by hashing, which makes pauses longer: {}", pid, why);
+        LOG.info("QEMU process {}: finding dirty pages by hashing, which lengthens migration and snapshot" + " pauses: {}", pid, why);
         return Optional.empty();
     }
 

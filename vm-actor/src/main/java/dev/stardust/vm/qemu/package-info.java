@@ -1,2 +1,5 @@
-/** The portable hypervisor: machines that are processes of QEMU, driven by QMP, their memory and disks ours. */
+/**
+ * Runs VMs in QEMU processes, as the portable alternative to Stardust's own VMM. The worker controls QEMU through QMP
+ * and provides its memory and disks.
+ */
 package dev.stardust.vm.qemu;

@@ -12,11 +12,14 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
-/** In a worker: the RAM of a machine of KVM whose base is still being filled, served by {@code src/memory/arrive.c}. */
+/**
+ * Lazy loading of guest RAM for a KVM VM whose base file is still being fetched. Runs in the worker and wraps the
+ * userfaultfd handler in {@code src/memory/arrive.c}.
+ */
 public final class ArrivingRam implements Arrival {
     static final Path DEVICE = Path.of("/dev/userfaultfd");
 
-    /** Of {@code linux/userfaultfd.h}: USERFAULTFD_IOC_NEW, UFFDIO_API, UFFDIO_REGISTER, UFFDIO_WAKE. */
+    /** From {@code linux/userfaultfd.h}: USERFAULTFD_IOC_NEW, UFFDIO_API, UFFDIO_REGISTER, UFFDIO_WAKE. */
     static final long[] IOCTLS = {0xAA00, 0xC018_AA3FL, 0xC020_AA00L, 0x8010_AA02L};
 
     private static final String LIBRARY = "libarrive.so";
@@ -33,7 +36,7 @@ public final class ArrivingRam implements Arrival {
     private final Library library;
     private long arrival;
 
-    /** @param once whether this process is to be unable to do the like from now on */
+    /** @param once whether the process then gives up the right to create another userfaultfd */
     ArrivingRam(GuestMemory memory, Path base, Path folder, boolean once) throws IOException {
         library = PackedLibrary.load(
                 Library.class,
@@ -46,12 +49,11 @@ public final class ArrivingRam implements Arrival {
                         text(ArrivingFile.wanted(folder)),
                         once ? 1 : 0));
         if (arrival == 0) {
-            throw new IOException("cannot run before all memory is here (" + Errno.text(Libc.errno())
-                    + "): start the node with --lazy-from-mib off");
+            throw new IOException("cannot load the VM's memory lazily (" + Errno.text(Libc.errno()) + "): start the node with --lazy-from-mib off");
         }
     }
 
-    /** Whether this host lets its workers wait for pages. */
+    /** Whether workers on this host can use userfaultfd. */
     public static boolean isPossible() {
         try {
             FileChannel.open(DEVICE, StandardOpenOption.READ, StandardOpenOption.WRITE)

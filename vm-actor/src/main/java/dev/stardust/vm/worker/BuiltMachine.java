@@ -10,9 +10,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
 /**
- * What a {@link MachineFactory} made.
+ * A machine and its disks, as created by a {@link MachineFactory}.
  *
- * @param restore puts a saved state into the machine, which was created without a kernel
+ * @param restore loads a saved state into a machine that was created without a kernel
  * @param disks the machine's disks in order; the machine closes them when it is destroyed
  */
 record BuiltMachine(Machine machine, Function<MachineState, CompletionStage<Void>> restore, List<BlockBackend> disks) {
@@ -20,7 +20,7 @@ record BuiltMachine(Machine machine, Function<MachineState, CompletionStage<Void
         disks = List.copyOf(disks);
     }
 
-    /** One of this process. */
+    /** Wraps a machine that this process controls. */
     static BuiltMachine of(LocalMachine machine, List<BlockBackend> disks) {
         return new BuiltMachine(machine, state -> CompletableFuture.runAsync(() -> machine.restoreState(state)), disks);
     }

@@ -11,16 +11,16 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * What a worker needs to build a machine; paths are absolute.
+ * The request from a node to a worker to create a VM's machine. Paths are absolute.
  *
  * @param vm name of the VM
- * @param epoch epoch of its placement; later requests name it, so that none meant for another placement applies
- * @param boot what to start, with its kernel named, or null for a machine whose state will be restored
- * @param base file that RAM starts from as a private mapping, or null for zeroed RAM
- * @param devices its devices beside the disks
- * @param qemu what runs the guest's code in a process of QEMU, or null for a machine of KVM
- * @param tag any text that is to be kept with the machine and told again to a restarted node, for example its role in
- *     a migration
+ * @param epoch epoch of its placement; later requests carry it, so that stale requests are rejected
+ * @param boot what to boot, with the kernel set; null for a machine whose state will be restored
+ * @param base a file that is privately mapped as the initial RAM, or null for zeroed RAM
+ * @param devices devices other than disks
+ * @param qemu the QEMU accelerator, or null for Stardust's own VMM
+ * @param tag opaque text that the worker keeps and reports to a restarted node, such as the VM's role in a
+ *     migration
  */
 public record CreateMachine(
         String vm,
@@ -34,25 +34,25 @@ public record CreateMachine(
         Devices devices,
         Accelerator qemu,
         String tag) {
-    /** The console's socket, beside the serial log. */
+    /** The name of the console socket, in the same directory as the serial log. */
     public static final String CONSOLE = "console.sock";
 
     private static final Pattern NAME = Pattern.compile("[a-z0-9-]{1,40}");
     private static final int MAX_TAG_LENGTH = 4096;
 
     public CreateMachine {
-        require(vm != null && NAME.matcher(vm).matches(), "vm: a name of 1 to 40 of a-z, 0-9 and -");
-        require(epoch >= 0, "epoch: not negative");
-        require(memoryMib > 0, "memoryMib: more than 0");
-        require(cpus != null && cpus.count() > 0, "cpus: at least one");
-        require(serialLog != null, "serialLog: a path");
-        require(boot == null || boot.kernel() != null, "boot: a kernel");
+        require(vm != null && NAME.matcher(vm).matches(), "vm: must be 1 to 40 characters from a-z, 0-9 and -");
+        require(epoch >= 0, "epoch: must not be negative");
+        require(memoryMib > 0, "memoryMib: must be positive");
+        require(cpus != null && cpus.count() > 0, "cpus: must be at least 1");
+        require(serialLog != null, "serialLog: a path is required");
+        require(boot == null || boot.kernel() != null, "boot: a kernel is required");
         disks = disks == null ? List.of() : List.copyOf(disks);
         devices = devices == null ? Devices.NONE : devices;
         tag = checkedTag(tag);
     }
 
-    /** A machine of KVM. */
+    /** Creates a request for Stardust's own VMM. */
     public CreateMachine(
             String vm,
             long epoch,
@@ -67,17 +67,17 @@ public record CreateMachine(
         this(vm, epoch, memoryMib, cpus, boot, base, serialLog, disks, devices, null, tag);
     }
 
-    /** The same, with the same files, of another VM. */
+    /** Returns a copy for another VM, with the same files. */
     CreateMachine named(String other, long otherEpoch) {
         return new CreateMachine(other, otherEpoch, memoryMib, cpus, boot, base, serialLog, disks, devices, qemu, tag);
     }
 
     static String checkedTag(String tag) {
-        require(tag == null || tag.length() <= MAX_TAG_LENGTH, "tag: at most " + MAX_TAG_LENGTH + " characters");
+        require(tag == null || tag.length() <= MAX_TAG_LENGTH, "tag: must be at most " + MAX_TAG_LENGTH + " characters");
         return tag == null ? "" : tag;
     }
 
-    /** The same for the hypervisor. */
+    /** Converts this request to the hypervisor's type. */
     @JsonIgnore
     public MachineSpec machineSpec() {
         return new MachineSpec(
@@ -95,12 +95,12 @@ public record CreateMachine(
                         .toList());
     }
 
-    /** Whether its base is still being filled, which only a worker of its own may wait for. */
+    /** Whether the base is loaded lazily, which requires a dedicated worker. */
     public boolean arrives() {
         return ArrivingFile.is(base);
     }
 
-    /** Where its sockets are. */
+    /** Returns the VM's directory, which holds its sockets. */
     @JsonIgnore
     public Path folder() {
         return path(serialLog).getParent();

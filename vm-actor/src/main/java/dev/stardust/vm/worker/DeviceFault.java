@@ -1,7 +1,7 @@
 package dev.stardust.vm.worker;
 
 /**
- * A guest's driver broke the rules of a device, which stopped until the driver resets it.
+ * Reports that a guest driver violated a device's protocol. The device stays stopped until the driver resets it.
  *
  * @param device the device's name, such as {@code disk 0}
  * @param message what the driver did

@@ -13,11 +13,11 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The devices of a machine beside its disks.
+ * The devices of a machine other than its disks.
  *
  * @param nics network interfaces
- * @param folders folders of the host
- * @param others settings of the others by the keys of their {@link DeviceKind}, as their host made them
+ * @param folders shared host directories
+ * @param others the host's settings for the remaining devices, keyed by {@link DeviceKind#key}
  */
 public record Devices(
         List<Nic> nics,
@@ -32,12 +32,12 @@ public record Devices(
         others = DeviceKinds.known(others);
     }
 
-    /** Those of a machine without folders of the host. */
+    /** Creates a device list without host directories. */
     public Devices(List<Nic> nics, Map<String, JsonNode> others) {
         this(nics, List.of(), others);
     }
 
-    /** Whether its machine connects to sockets of host programs. */
+    /** Whether the machine connects to sockets of other programs on the host. */
     public boolean connects() {
         return nics.stream().anyMatch(nic -> nic.socket() != null)
                 || !folders.isEmpty()
@@ -45,13 +45,13 @@ public record Devices(
                         .anyMatch(kind -> others.containsKey(kind.key()) && kind.connects(others.get(kind.key())));
     }
 
-    /** Makes a device. */
+    /** Creates a device. */
     @FunctionalInterface
     interface Maker {
         void make(DeviceKind kind, JsonNode settings) throws IOException;
     }
 
-    /** Has all but the network interfaces made, in order. */
+    /** Calls {@code maker} for each device in {@link #others}, in slot order. */
     void forEachOther(Maker maker) throws IOException {
         for (DeviceKind kind : DeviceKinds.ALL) {
             if (others.containsKey(kind.key())) {

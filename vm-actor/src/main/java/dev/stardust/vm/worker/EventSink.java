@@ -6,8 +6,8 @@ public interface EventSink {
     /**
      * Sends one event.
      *
-     * @param name 1 to 64 characters; {@code machine} is taken
-     * @param body a record or tree that becomes a map
+     * @param name 1 to 64 characters; {@code machine} is reserved
+     * @param body a record or JSON tree that serializes to a map
      */
     void emit(String name, Object body);
 }

@@ -6,11 +6,11 @@ import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.stream.Stream;
 
-/** Folders with all that is in them. */
+/** Deletes directory trees. */
 public final class FileTree {
     private FileTree() {}
 
-    /** Deletes a folder with all in it; one that is not there is deleted already. Links are not followed. */
+    /** Deletes a directory recursively, if it exists. Does not follow symbolic links. */
     public static void delete(Path folder) throws IOException {
         if (Files.exists(folder)) {
             try (Stream<Path> paths = Files.walk(folder)) {

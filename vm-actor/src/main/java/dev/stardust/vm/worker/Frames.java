@@ -8,8 +8,9 @@ import java.nio.channels.WritableByteChannel;
 import java.util.Arrays;
 
 /**
- * Cuts a byte stream into frames: a length of 4 bytes (big endian, 1 to {@link #MAX_LENGTH}), then so many bytes.
- * One thread reads, one writes; each direction has one direct buffer, so that no large ones pile up per thread.
+ * Frames the byte stream between a node and a worker. A frame is a 4-byte big-endian length (1 to {@link #MAX_LENGTH})
+ * followed by that many bytes. Each direction has one thread and one small direct buffer, which stops the JDK from
+ * caching a large buffer per thread.
  */
 final class Frames {
     /** The most bytes one frame may hold: 16 MiB. */
@@ -31,10 +32,10 @@ final class Frames {
         }
 
         /**
-         * The next frame, or null at the end of the stream.
+         * Returns the next frame, or null at the end of the stream.
          *
          * @throws EOFException if the stream ends inside a frame
-         * @throws IOException if a length is out of range; the stream is of no use afterwards
+         * @throws IOException if a length is out of range; the stream is unusable afterwards
          */
         byte[] read() throws IOException {
             if (!fill(1)) {
@@ -46,9 +47,9 @@ final class Frames {
             int length = buffer.getInt();
             if (length < 1 || length > MAX_LENGTH) {
                 throw new IOException(
-                        "a frame of " + Integer.toUnsignedString(length) + " bytes, allowed are 1 to " + MAX_LENGTH);
+                        "invalid frame length: " + Integer.toUnsignedString(length) + " bytes, expected 1 to " + MAX_LENGTH);
             }
-            // A length is only a claim: the array grows with what arrives.
+            // The length is untrusted, so the array grows only as data arrives.
             byte[] frame = new byte[Math.min(length, BUFFER_LENGTH)];
             int have = 0;
             while (have < length) {

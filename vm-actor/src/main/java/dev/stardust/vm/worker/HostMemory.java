@@ -4,15 +4,15 @@ import dev.stardust.hypervisor.memory.ProcessMemory;
 import java.util.Collection;
 
 /**
- * What a node and its VMs take of their host's memory; what processes share is divided among them.
+ * The host memory that a node and its VMs use. Shared pages are divided among the processes that map them (PSS).
  *
- * @param guestBytes RAM of guests
- * @param hypervisorBytes processes of QEMU without that
- * @param workerBytes workers without that
- * @param nodeBytes the node's own process
+ * @param guestBytes guest RAM
+ * @param hypervisorBytes QEMU processes, excluding guest RAM
+ * @param workerBytes workers, excluding guest RAM
+ * @param nodeBytes the node process
  */
 public record HostMemory(long guestBytes, long hypervisorBytes, long workerBytes, long nodeBytes) {
-    /** Looks at these workers and what they started, one after the other. */
+    /** Measures the node, these worker pids and their child processes. */
     static HostMemory of(Collection<Long> workers) {
         long self = ProcessHandle.current().pid();
         ProcessMemory node = ProcessMemory.orNone(self);
@@ -20,7 +20,7 @@ public record HostMemory(long guestBytes, long hypervisorBytes, long workerBytes
         ProcessMemory qemus = ProcessMemory.NONE;
         for (long worker : workers) {
             if (worker == self) {
-                continue; // A thread of this process, whose memory is known.
+                continue; // An in-process worker is already counted with the node.
             }
             workersOwn = workersOwn.plus(ProcessMemory.orNone(worker));
             for (ProcessHandle qemu : ProcessHandle.of(worker).stream()

@@ -10,19 +10,19 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** A machine in its worker, as operations see it. Safe for use by several threads. */
+/** A VM's machine inside a worker, as passed to worker operations. Thread-safe. */
 public final class HostedMachine {
     private volatile CreateMachine spec;
     private final BuiltMachine built;
     private volatile Placement placement;
 
-    /** How long it had run when it became this VM's. */
+    /** The machine's uptime when it was renamed to this VM. */
     private volatile long formerUptimeMs;
 
     private final List<Supplier<CompletionStage<Void>>> beforeDestroy = new ArrayList<>();
     private CompletableFuture<Void> destroyed;
 
-    /** What the node attached to the machine. */
+    /** The epoch and tag that the node last set. */
     record Placement(long epoch, String tag) {}
 
     HostedMachine(CreateMachine spec, BuiltMachine built) {
@@ -35,7 +35,7 @@ public final class HostedMachine {
         return spec.vm();
     }
 
-    /** What it was created from; epoch and tag may have changed since. */
+    /** Returns the creation request. The epoch and tag may have changed since. */
     public CreateMachine spec() {
         return spec;
     }
@@ -52,7 +52,7 @@ public final class HostedMachine {
         return built.machine();
     }
 
-    /** The machine as what it is here, for example {@code LocalMachine}; throws if it is something else. */
+    /** Casts the machine to a type such as {@code LocalMachine}. Fails with CONFLICT if it has another type. */
     public <T> T machineAs(Class<T> type) {
         if (!type.isInstance(built.machine())) {
             throw new WorkerException(
@@ -78,14 +78,14 @@ public final class HostedMachine {
         placement = next;
     }
 
-    /** It is another VM's from now on. */
+    /** Reassigns the machine to another VM. */
     void become(CreateMachine next, long uptimeMs) {
         formerUptimeMs = uptimeMs;
         spec = next;
         placement = new Placement(next.epoch(), next.tag());
     }
 
-    /** How long it has run as this VM. */
+    /** Returns the uptime since the machine became this VM. */
     long uptimeMs(MachineStatus status) {
         return status.uptimeMs() - formerUptimeMs;
     }
@@ -98,10 +98,10 @@ public final class HostedMachine {
     }
 
     /**
-     * Adds a step that must be over before the machine is destroyed, for example the end of a thread that reads its
-     * memory. Its failure does not keep the machine alive.
+     * Adds a step that must complete before the machine is destroyed, such as stopping a thread that reads its memory.
+     * The machine is destroyed even if the step fails.
      *
-     * @return false if the machine is being destroyed already: the step will not run
+     * @return false if the machine is already being destroyed; the step will not run
      */
     public synchronized boolean beforeDestroy(Supplier<CompletionStage<Void>> step) {
         return destroyed == null && beforeDestroy.add(step);

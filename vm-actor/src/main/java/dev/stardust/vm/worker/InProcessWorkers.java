@@ -11,23 +11,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Workers that are threads of this process, where starting a JVM costs too much and nobody has to be kept from anybody:
- * in tests and in the lab. A node speaks to them as to any other, over their sockets. They are not confined, and end with
- * this or with the process.
+ * Runs workers as threads of the node's process, for tests and the emulated lab, where starting a JVM is too slow and
+ * isolation is not needed. The node still uses their sockets. These workers are not sandboxed, and they stop when this
+ * launcher is closed or the process exits.
  */
 public final class InProcessWorkers implements WorkerLauncher, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(InProcessWorkers.class);
 
-    /** Longer than a worker takes to destroy its machines. */
+    /** Longer than a worker needs to destroy its machines. */
     private static final long END_LIMIT_MS = 30_000;
 
     private final Supplier<Map<String, WorkerOp>> extensions;
     private final List<WorkerThread> started = new CopyOnWriteArrayList<>();
 
     /**
-     * None yet.
+     * Creates a launcher.
      *
-     * @param extensions makes one worker's operations of other modules
+     * @param extensions creates the extension operations for each worker
      */
     public InProcessWorkers(Supplier<Map<String, WorkerOp>> extensions) {
         this.extensions = extensions;
@@ -47,7 +47,7 @@ public final class InProcessWorkers implements WorkerLauncher, AutoCloseable {
         return false;
     }
 
-    /** Ends all of them, with their VMs. */
+    /** Stops all workers and their VMs. */
     @Override
     public void close() {
         started.forEach(WorkerThread::kill);
@@ -72,9 +72,9 @@ public final class InProcessWorkers implements WorkerLauncher, AutoCloseable {
         private void serve(Path folder, Map<String, WorkerOp> extensions) {
             try {
                 WorkerRuntime.run(folder, extensions);
-                end = " when it was told to";
+                end = " after a shutdown request";
             } catch (IOException | RuntimeException e) {
-                LOG.error("the worker in {} ends", folder, e);
+                LOG.error("the worker in {} failed", folder, e);
                 end = " of " + e;
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();

@@ -14,7 +14,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Machines of KVM in this process, with their disks on files of the host. */
+/** Creates machines on Stardust's own KVM-based VMM, inside the worker process. */
 final class KvmMachineFactory implements MachineFactory {
     private final DiskOpener opener;
     private final ReadyCores cores;
@@ -77,7 +77,10 @@ final class KvmMachineFactory implements MachineFactory {
         return made;
     }
 
-    /** Whether it goes on from a saved state, not by a migration, and may have an agent that hears who it is now. */
+    /**
+     * Whether the VM resumes saved state outside a migration and may have a guest agent that will receive a new
+     * identity.
+     */
     private static boolean isTold(CreateMachine spec) {
         return spec.base() != null
                 && spec.tag().isEmpty()

@@ -3,14 +3,14 @@ package dev.stardust.vm.worker;
 import dev.stardust.hypervisor.machine.MachineListener;
 import java.io.IOException;
 
-/** Builds the machines of a worker. */
+/** Creates the machines of a worker. */
 @FunctionalInterface
 interface MachineFactory {
     /**
-     * Builds a machine in phase CREATED; may block. On failure nothing half-made is left.
+     * Creates a machine in phase CREATED. May block. A failure leaves nothing behind.
      *
-     * @param listener told what happens to it, on any thread; does not block
-     * @param events takes what parts of it have to tell the node
+     * @param listener receives the machine's events, on any thread; must not block
+     * @param events receives the events that the machine's parts send to the node
      */
     BuiltMachine create(CreateMachine spec, MachineListener listener, EventSink events) throws IOException;
 }

@@ -26,7 +26,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 
-/** The operations on machines: the protocol's own and the ones that other modules add. */
+/**
+ * Executes a worker's requests on its machines: the built-in protocol operations and the extensions from other modules.
+ */
 final class MachineOps implements AutoCloseable {
     private static final long END_TIMEOUT_MS = 20_000;
 
@@ -36,7 +38,7 @@ final class MachineOps implements AutoCloseable {
     private final EventSink events;
     private final Map<String, Function<JsonNode, CompletionStage<JsonNode>>> own;
 
-    /** Building a machine opens files and loads memory, so it has a thread of its own. */
+    /** Creating a machine opens files and loads memory, so it runs on its own thread. */
     private final ExecutorService builder = Executors.newSingleThreadExecutor(task -> {
         Thread thread = new Thread(null, task, "builder", 512 << 10);
         thread.setDaemon(true);
@@ -68,7 +70,7 @@ final class MachineOps implements AutoCloseable {
                 .forEach(kind -> own.put(kind.order().operation(), body -> tell(kind, body)));
         for (String name : extensions.keySet()) {
             if (own.containsKey(name) || name.equals(Protocol.HELLO) || name.equals(Protocol.SHUTDOWN)) {
-                throw new IllegalArgumentException("the operation " + name + " is there already");
+                throw new IllegalArgumentException("duplicate worker operation " + name);
             }
         }
     }
@@ -94,7 +96,7 @@ final class MachineOps implements AutoCloseable {
         });
     }
 
-    /** Never throws: every failure is in the stage. */
+    /** Never throws: every failure completes the stage exceptionally. */
     CompletionStage<JsonNode> handle(String op, JsonNode body) {
         try {
             Function<JsonNode, CompletionStage<JsonNode>> handler = own.get(op);
@@ -103,7 +105,7 @@ final class MachineOps implements AutoCloseable {
             }
             WorkerOp extension = extensions.get(op);
             if (extension == null) {
-                throw new WorkerException(WorkerException.Code.UNKNOWN_OP, "this worker has no operation " + op);
+                throw new WorkerException(WorkerException.Code.UNKNOWN_OP, "this worker does not support the operation " + op);
             }
             Protocol.Extension request = fromTree(body, Protocol.Extension.class);
             return extension.handle(request.args(), table.get(request.vm(), request.epoch()), events);
@@ -112,7 +114,7 @@ final class MachineOps implements AutoCloseable {
         }
     }
 
-    /** What all machines are doing. */
+    /** Returns the state of all machines. */
     CompletionStage<List<MachineInfo>> machines() {
         List<CompletableFuture<MachineInfo>> infos = table.all().stream()
                 .map(machine -> machine.info().toCompletableFuture())
@@ -121,7 +123,7 @@ final class MachineOps implements AutoCloseable {
                 .thenApply(done -> infos.stream().map(CompletableFuture::join).toList());
     }
 
-    /** Destroys what is left and takes nothing more; completes even if a machine fails to end, or does not in time. */
+    /** Destroys all machines and rejects new ones. Completes even if destroying a machine fails or times out. */
     CompletionStage<Void> shutdown(boolean force) {
         CompletableFuture<?>[] ends =
                 table.close(force).stream().map(this::destroy).toArray(CompletableFuture[]::new);
@@ -130,7 +132,7 @@ final class MachineOps implements AutoCloseable {
                 .exceptionally(failure -> null);
     }
 
-    /** Destroys what is left: a process that goes on without this worker must not go on with its guests. */
+    /** Destroys all machines, so that an in-process worker leaves no guests running. */
     @Override
     public void close() {
         shutdown(true).toCompletableFuture().join();
@@ -154,7 +156,7 @@ final class MachineOps implements AutoCloseable {
                 builder);
     }
 
-    /** One that cannot run is of no use to who asked for a running one. */
+    /** Starts a machine and destroys it if that fails, because the caller asked for a running VM. */
     private CompletionStage<Void> run(HostedMachine machine) {
         return machine.machine().resume().exceptionallyCompose(failure -> destroy(machine)
                 .thenCompose(gone -> CompletableFuture.failedFuture(failure)));
@@ -171,13 +173,13 @@ final class MachineOps implements AutoCloseable {
     }
 
     private HostedMachine build(CreateMachine spec) throws IOException {
-        // A change of phase before the factory has returned cannot be told yet, and nobody asked for it.
+        // Phase changes before the factory returns are dropped: the node does not know the machine yet.
         AtomicReference<HostedMachine> hosted = new AtomicReference<>();
         hosted.set(new HostedMachine(spec, factory.create(spec, new Teller(hosted), events)));
         return hosted.get();
     }
 
-    /** Tells the node of what happens to a machine. */
+    /** Forwards a machine's events to the node. */
     private final class Teller implements MachineListener {
         private final AtomicReference<HostedMachine> hosted;
 
@@ -211,7 +213,7 @@ final class MachineOps implements AutoCloseable {
         Protocol.RestoreState request = fromTree(body, Protocol.RestoreState.class);
         HostedMachine machine = table.get(request.vm(), request.epoch());
         if (request.state() == null) {
-            throw new WorkerException(WorkerException.Code.BAD_REQUEST, "restoreState: no state");
+            throw new WorkerException(WorkerException.Code.BAD_REQUEST, "restoreState: the state is missing");
         }
         return empty(machine.restoreState(new MachineState(request.state())));
     }
@@ -226,14 +228,14 @@ final class MachineOps implements AutoCloseable {
     }
 
     private static long missing(String number) {
-        throw new WorkerException(WorkerException.Code.BAD_REQUEST, number + ": a whole number");
+        throw new WorkerException(WorkerException.Code.BAD_REQUEST, number + ": must be an integer");
     }
 
     private CompletionStage<JsonNode> setTag(JsonNode body) {
         Protocol.SetTag request = fromTree(body, Protocol.SetTag.class);
         HostedMachine machine = table.get(request.vm(), request.epoch());
         if (request.newEpoch() < request.epoch()) {
-            throw new WorkerException(WorkerException.Code.BAD_REQUEST, "setTag: an epoch never goes back");
+            throw new WorkerException(WorkerException.Code.BAD_REQUEST, "setTag: the epoch must not decrease");
         }
         table.place(machine, new HostedMachine.Placement(request.newEpoch(), CreateMachine.checkedTag(request.tag())));
         return empty(CompletableFuture.completedFuture(null));

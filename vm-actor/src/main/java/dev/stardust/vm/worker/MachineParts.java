@@ -11,7 +11,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What a factory opens for a machine; until the machine has taken it all, it is closed by {@code opened}. */
+/**
+ * Opens the disks and other resources of a machine that is being created. If creation fails, {@code opened} closes
+ * them.
+ */
 record MachineParts(CreateMachine spec, DiskOpener opener, EventSink events, Resources opened) implements DeviceSetup {
     @Override
     public Path folder() {
@@ -28,7 +31,7 @@ record MachineParts(CreateMachine spec, DiskOpener opener, EventSink events, Res
         return opener.open(new DiskLayers(extents, null, 0, 0), true, events);
     }
 
-    /** The disks, in order. */
+    /** Opens the disks, in order. */
     List<BlockBackend> disks() throws IOException {
         List<BlockBackend> disks = new ArrayList<>();
         for (DiskFiles files : spec.disks()) {

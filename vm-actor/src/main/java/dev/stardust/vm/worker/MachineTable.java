@@ -14,8 +14,8 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * The machines of a worker, and the files {@code vms/NAME@EPOCH} (empty) beside its socket that still tell which they
- * were when the worker has died. They need no fsync: a host that loses power has lost the machines with them.
+ * Tracks the machines of a worker. It keeps an empty marker file {@code vms/NAME@EPOCH} for each, so that the node can
+ * tell which VMs were lost if the worker dies. The files need no fsync, because a power loss also ends the machines.
  */
 final class MachineTable {
     private static final String FOLDER = "vms";
@@ -32,7 +32,7 @@ final class MachineTable {
     /** A VM that a worker held. */
     record Held(String vm, long epoch) {}
 
-    /** Which VMs the worker of that folder held when it died. */
+    /** Reads the marker files in a worker's directory. */
     static List<Held> left(Path workerDir) throws IOException {
         Path folder = workerDir.resolve(FOLDER);
         List<Held> held = new ArrayList<>();
@@ -49,13 +49,13 @@ final class MachineTable {
         return held;
     }
 
-    /** Keeps a name for a machine that is about to be built. */
+    /** Reserves a name for a machine that is about to be created. */
     synchronized void reserve(String vm) {
         if (closed) {
             throw new WorkerException(WorkerException.Code.CONFLICT, "the worker is shutting down");
         }
         if (machines.containsKey(vm) || !reserved.add(vm)) {
-            throw new WorkerException(WorkerException.Code.CONFLICT, "VM " + vm + " is in this worker already");
+            throw new WorkerException(WorkerException.Code.CONFLICT, "VM " + vm + " is already in this worker");
         }
     }
 
@@ -116,9 +116,9 @@ final class MachineTable {
     }
 
     /**
-     * Takes no more machines.
+     * Rejects new machines from now on, and returns the existing ones.
      *
-     * @throws WorkerException {@code CONFLICT} if there are any and {@code force} is not given
+     * @throws WorkerException {@code CONFLICT} if there are machines and {@code force} is false
      */
     synchronized List<HostedMachine> close(boolean force) {
         if (!force && !(machines.isEmpty() && reserved.isEmpty())) {
@@ -133,7 +133,7 @@ final class MachineTable {
         try {
             Files.createFile(folder.resolve(vm + "@" + epoch));
         } catch (FileAlreadyExistsException e) {
-            // Left by an unmark that failed; it says what is true again.
+            // Left by a failed unmark, and now correct again.
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -14,7 +14,7 @@ import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** What a machine takes of its host's memory, told as one more of its devices. */
+/** Reports a machine's use of host memory as an extra entry in its device list. */
 final class MemoryReport {
     private static final Logger LOG = LoggerFactory.getLogger(MemoryReport.class);
     private static final String NAME = DeviceReport.MEMORY;
@@ -22,9 +22,9 @@ final class MemoryReport {
     private MemoryReport() {}
 
     /**
-     * Of a machine that has begun to run in this process.
+     * Measures a machine that has been started by this process.
      *
-     * @param machines how many share this process
+     * @param machines the number of machines that share this process
      */
     static Optional<DeviceReport> of(Machine machine, int machines) {
         if (!HostSystem.IS_LINUX || !(machine instanceof LocalMachine local)) {
@@ -44,7 +44,7 @@ final class MemoryReport {
             DeviceMetrics metrics = new DeviceMetrics(new TreeMap<>(), new TreeMap<>(bytes), new TreeMap<>());
             return Optional.of(new DeviceReport(NAME, false, 0, "", metrics));
         } catch (IOException e) {
-            LOG.warn("cannot tell the memory of {}: {}", machine.name(), e.getMessage());
+            LOG.warn("cannot measure the memory use of VM {}: {}", machine.name(), e.getMessage());
             return Optional.empty();
         }
     }

@@ -6,7 +6,10 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.util.Locale;
 
-/** What one frame holds. Decoding throws {@link IOException} for anything that is none of the three. */
+/**
+ * A message between a node and a worker: a request, a reply or an event. Decoding anything else throws {@link
+ * IOException}.
+ */
 sealed interface Message {
     /** Longest name of an operation or event. */
     int MAX_NAME_LENGTH = 64;
@@ -23,7 +26,7 @@ sealed interface Message {
         }
     }
 
-    /** Worker to node: the answer to the request of that id, a body or else an error. */
+    /** Worker to node: the response to the request with that id, with either a body or an error. */
     record Reply(long id, JsonNode body, WorkerException error) implements Message {
         @Override
         public byte[] encode() {
@@ -53,14 +56,14 @@ sealed interface Message {
     static Message decode(byte[] frame) throws IOException {
         JsonNode tree = WorkerCodec.decode(frame);
         if (tree == null || !tree.isObject()) {
-            throw new IOException("a frame that is no CBOR map");
+            throw new IOException("the frame is not a CBOR map");
         }
         if (tree.has("event")) {
             return new Event(name(tree.get("event")), body(tree));
         }
         JsonNode id = tree.get("id");
         if (id == null || !id.isIntegralNumber() || !id.canConvertToLong() || id.longValue() < 0) {
-            throw new IOException("a message without a valid id");
+            throw new IOException("the message has no valid id");
         }
         if (tree.has("op")) {
             return new Request(id.longValue(), name(tree.get("op")), body(tree));
@@ -78,7 +81,7 @@ sealed interface Message {
 
     private static String name(JsonNode node) throws IOException {
         if (!node.isTextual() || node.textValue().isEmpty() || node.textValue().length() > MAX_NAME_LENGTH) {
-            throw new IOException("a message whose name is no text of 1 to " + MAX_NAME_LENGTH + " characters");
+            throw new IOException("the message name is not a string of 1 to " + MAX_NAME_LENGTH + " characters");
         }
         return node.textValue();
     }
@@ -89,7 +92,7 @@ sealed interface Message {
             return WorkerCodec.emptyBody();
         }
         if (!body.isObject()) {
-            throw new IOException("a message whose body is no map");
+            throw new IOException("the message body is not a map");
         }
         return body;
     }
@@ -107,7 +110,7 @@ sealed interface Message {
         if (frame.length > Frames.MAX_LENGTH) {
             throw new WorkerException(
                     WorkerException.Code.BAD_REQUEST,
-                    what + ": a message of " + frame.length + " bytes, allowed are " + Frames.MAX_LENGTH);
+                    what + ": the message has " + frame.length + " bytes, but the limit is " + Frames.MAX_LENGTH);
         }
         return frame;
     }

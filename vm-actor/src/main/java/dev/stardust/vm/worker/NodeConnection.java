@@ -5,8 +5,8 @@ import java.nio.channels.SocketChannel;
 import java.util.ArrayDeque;
 
 /**
- * One end of a unix socket connection: a thread that reads messages and one that writes them. Sending never blocks: a
- * peer that does not read for so long that the queue fills is cut off, so a stopped node cannot hold up a VM.
+ * One end of the Unix socket between a node and a worker, with one reader thread and one writer thread. Sending never
+ * blocks. A peer that lets the send queue fill up is disconnected, so a frozen node cannot stall a VM.
  */
 final class NodeConnection implements AutoCloseable {
     /** Called on the reading thread. */
@@ -37,12 +37,14 @@ final class NodeConnection implements AutoCloseable {
         daemon(this::writeAll, name + "-out").start();
     }
 
-    /** Queues a message; false if the connection is closed (or is closed because the peer does not read). */
+    /**
+     * Queues a message. Returns false if the connection is closed, or has just been closed because the queue is full.
+     */
     boolean send(Message message) {
         return send(message.encode());
     }
 
-    /** Queues a message encoded before. */
+    /** Queues an encoded message. */
     boolean send(byte[] frame) {
         synchronized (queue) {
             if (closed || draining) {
@@ -55,11 +57,11 @@ final class NodeConnection implements AutoCloseable {
                 return true;
             }
         }
-        close("the other side does not read");
+        close("the peer has stopped reading");
         return false;
     }
 
-    /** Closes once everything queued so far has been written, or after that time. */
+    /** Closes the connection once the queue has been written, or after the timeout. */
     void closeWhenSent(long timeoutMs) throws InterruptedException {
         long end = System.nanoTime() + timeoutMs * 1_000_000;
         synchronized (queue) {
@@ -90,7 +92,7 @@ final class NodeConnection implements AutoCloseable {
         try {
             channel.close();
         } catch (IOException e) {
-            // Nothing is left to be told: the descriptor is gone either way.
+            // The descriptor is released even if close fails.
             why = reason + ", " + e.getMessage();
         }
     }
@@ -106,9 +108,9 @@ final class NodeConnection implements AutoCloseable {
         } catch (IOException e) {
             close(e.getMessage() == null ? e.toString() : e.getMessage());
         } catch (RuntimeException e) {
-            close("failed at a message: " + e);
+            close("cannot handle a message: " + e);
         } finally {
-            close("the reading thread ended");
+            close("the reader thread stopped");
             handler.onClosed(this, why);
         }
     }

@@ -9,7 +9,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Where no kernel ends a worker's QEMUs with it, its node does: by empty files {@code child-PID-START} in the worker's folder. */
+/**
+ * Kills the QEMU processes of a dead worker on systems whose kernel does not do so. The worker records each child as an
+ * empty file {@code child-PID-START} in its directory.
+ */
 final class Orphans {
     private static final Pattern NAME = Pattern.compile("child-([0-9]{1,18})-([0-9]{1,18})");
 
@@ -25,7 +28,7 @@ final class Orphans {
         });
     }
 
-    /** Not on Linux, where a confined worker must not lead its node to a process. */
+    /** Does nothing on Linux, where a sandboxed worker must not be able to make the node kill an arbitrary process. */
     static void kill(Path worker) throws IOException {
         if (HostSystem.IS_LINUX) {
             return;

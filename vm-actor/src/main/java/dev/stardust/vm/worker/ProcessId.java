@@ -4,12 +4,12 @@ import dev.stardust.hypervisor.libc.HostFacts;
 import java.util.Optional;
 
 /**
- * A process, told apart from a later one of the same pid by its start time.
+ * Identifies a process by pid and start time, so that a reused pid is not mistaken for it.
  *
  * @param startTicks see {@link HostFacts#startOf}
  */
 record ProcessId(long pid, long startTicks) {
-    /** The process of that pid, if it lives. */
+    /** Returns the process with that pid, if it is running. */
     static Optional<ProcessId> of(long pid) {
         return HostFacts.HERE.startOf(pid).stream()
                 .mapToObj(start -> new ProcessId(pid, start))
@@ -24,7 +24,7 @@ record ProcessId(long pid, long startTicks) {
         return of(pid).filter(this::equals).isPresent();
     }
 
-    /** Kills the process (SIGKILL) if it is still the one meant. */
+    /** Sends SIGKILL, unless the process has exited or the pid has been reused. */
     void kill() {
         if (isAlive()) {
             ProcessHandle.of(pid).ifPresent(ProcessHandle::destroyForcibly);

@@ -4,11 +4,11 @@ import java.io.File;
 import java.nio.charset.StandardCharsets;
 import java.util.zip.CRC32C;
 
-/** Tells the program that a JVM runs from another installation or a later build of it. */
+/** Fingerprints a class path, so that a node can recognize workers from another installation or build. */
 final class ProgramFiles {
     private ProgramFiles() {}
 
-    /** The same for the same files: by their paths, sizes and times. */
+    /** Hashes the path, size and modification time of each class path entry. */
     static String digest(String classPath) {
         CRC32C crc = new CRC32C();
         for (String entry : classPath.split(File.pathSeparator)) {

@@ -6,14 +6,14 @@ import dev.stardust.hypervisor.machine.DeviceReport;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import java.util.List;
 
-/** Names and bodies of the protocol's own operations; the table is in {@code docs/formats.md}. */
+/** Operation names and message bodies of the node-worker protocol; see {@code docs/internals/formats-worker.md}. */
 final class Protocol {
-    /** Raised with every change that the other side would not understand. */
+    /** Incremented for every incompatible change. */
     static final int VERSION = 3;
 
     /**
-     * The oldest version that a node speaks with workers that an earlier Stardust started. They are made no more machines, so
-     * of {@link #CREATE}, {@link #START} and {@link #RESTORE_STATE} only the present form is kept.
+     * The oldest version that a node can use with workers left running by an earlier Stardust. Those workers get no new
+     * machines, so {@link #CREATE}, {@link #START} and {@link #RESTORE_STATE} exist only in their current form.
      */
     static final int OLDEST = 2;
 
@@ -33,10 +33,10 @@ final class Protocol {
     static final String SHUTDOWN = "shutdown";
     static final String FENCE = "fence";
 
-    /** The event that tells of a machine's change of phase; its body is a {@link MachineInfo}. */
+    /** The event for a machine's phase change. Its body is a {@link MachineInfo}. */
     static final String MACHINE_EVENT = "machine";
 
-    /** The event that tells of a device that its driver stopped; its body is a {@link DeviceFault}. */
+    /** The event for a device that stopped because of a driver error. Its body is a {@link DeviceFault}. */
     static final String FAULT_EVENT = "deviceFault";
 
     private Protocol() {}
@@ -45,14 +45,14 @@ final class Protocol {
     record Hello(int protocol, String nodeId, String clusterUuid) {}
 
     /**
-     * What a worker answers to {@link Hello}.
+     * The reply to {@link Hello}.
      *
-     * @param build the {@link ProgramFiles} that it was started from; null of version 2
+     * @param build the worker's {@link ProgramFiles} fingerprint; null in protocol version 2
      */
     record HelloReply(
             int protocol, String workerId, long pid, long startTicks, String build, List<MachineInfo> machines) {}
 
-    /** Body of the operations on one machine; refused if the machine is of another epoch. */
+    /** Body of the operations on one machine. They are refused if the epoch does not match. */
     record Vm(String vm, long epoch) {}
 
     /** Body of the operations that other modules add. */

@@ -15,17 +15,17 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongConsumer;
 
-/** Machines of QEMU, with their disks on files of the host, served to QEMU by this process. */
+/** Creates machines that run in QEMU processes. The worker serves their disks to QEMU. */
 final class QemuMachineFactory implements MachineFactory {
     private final DiskOpener opener;
     private final boolean confined;
     private final LongConsumer afterStart;
 
     /**
-     * A factory.
+     * Creates a factory.
      *
-     * @param confined whether each QEMU may open the files of its own VM only
-     * @param afterStart hears the process id of each QEMU once it runs
+     * @param confined whether each QEMU may open only its own VM's files
+     * @param afterStart receives the pid of each QEMU once it runs
      */
     QemuMachineFactory(DiskOpener opener, boolean confined, LongConsumer afterStart) {
         this.opener = opener;
@@ -56,7 +56,7 @@ final class QemuMachineFactory implements MachineFactory {
         List<QemuPart> made = new ArrayList<>();
         Devices devices = parts.spec().devices();
         for (int i = 0; i < devices.nics().size(); i++) {
-            // Elsewhere nothing else keeps a guest from the host's loopback, where the node is.
+            // On other systems only this keeps the guest from reaching the node on the host's loopback address.
             made.add(devices.nics().get(i).ofQemu(i, confined && !HostSystem.IS_LINUX));
         }
         devices.forEachOther((kind, settings) -> {

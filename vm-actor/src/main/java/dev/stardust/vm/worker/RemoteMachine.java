@@ -15,8 +15,8 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 
 /**
- * A machine in a worker process. It stays valid while connections to the worker come and go; when the worker is dead
- * every call fails. Stages complete on the connection's thread: do little there.
+ * The node's proxy for a machine in a worker process. It stays valid across reconnections, and every call fails once
+ * the worker is dead. Stages complete on the connection's thread, so callbacks must be short.
  */
 public final class RemoteMachine implements Machine {
     private final Workers workers;
@@ -42,7 +42,7 @@ public final class RemoteMachine implements Machine {
         return epoch;
     }
 
-    /** What was last attached by {@link CreateMachine#tag} or {@link #place}. */
+    /** Returns the tag last set by {@link CreateMachine#tag} or {@link #place}. */
     public String tag() {
         return tag;
     }
@@ -51,7 +51,7 @@ public final class RemoteMachine implements Machine {
         return worker.id();
     }
 
-    /** What its worker may write to, and neither another worker nor its QEMU. */
+    /** Returns the worker's private directory, which other workers and its own QEMU cannot write to. */
     public Path workerFolder() {
         return worker.folder();
     }
@@ -83,7 +83,7 @@ public final class RemoteMachine implements Machine {
                         WorkerCodec.fromTree(body, Protocol.SavedState.class).state()));
     }
 
-    /** Puts a saved state into a machine that was created without a kernel; {@link #resume} lets it go on then. */
+    /** Loads a saved state into a machine that was created without a kernel. Call {@link #resume} afterwards. */
     public CompletionStage<Void> restoreState(MachineState state) {
         return step(Protocol.RESTORE_STATE, new Protocol.RestoreState(name, epoch, state.bytes()));
     }
@@ -104,7 +104,7 @@ public final class RemoteMachine implements Machine {
     public CompletionStage<Void> tell(String device, long... numbers) {
         DeviceKind.Order order = DeviceKinds.named(device)
                 .map(DeviceKind::order)
-                .orElseThrow(() -> new IllegalArgumentException("there is nothing to set of a " + device));
+                .orElseThrow(() -> new IllegalArgumentException("device " + device + " has no runtime settings"));
         ObjectNode body = (ObjectNode) WorkerCodec.toTree(vm());
         for (int i = 0; i < numbers.length; i++) {
             body.put(order.numbers().get(i), numbers[i]);
@@ -112,12 +112,12 @@ public final class RemoteMachine implements Machine {
         return step(order.operation(), body);
     }
 
-    /** Attaches a new tag, kept by the worker and told to a restarted node. */
+    /** Sets a new tag, which the worker keeps and reports to a restarted node. */
     public CompletionStage<Void> setTag(String newTag) {
         return place(epoch, newTag);
     }
 
-    /** Attaches a new epoch, not lower than the present one, and a tag; requests of the old epoch are refused then. */
+    /** Sets a new tag and epoch. The epoch must not decrease. Requests with an older epoch are then refused. */
     public CompletionStage<Void> place(long newEpoch, String newTag) {
         return step(Protocol.SET_TAG, new Protocol.SetTag(name, epoch, newEpoch, newTag))
                 .thenRun(() -> {
@@ -132,16 +132,16 @@ public final class RemoteMachine implements Machine {
     }
 
     /**
-     * Asks for an operation that another module added to the worker.
+     * Calls an extension operation that another module added to the worker.
      *
-     * @param args a record or tree
+     * @param args a record or JSON tree
      * @return the reply's body; fails with a {@link WorkerException}
      */
     public CompletionStage<JsonNode> request(String op, Object args, Duration timeout) {
         return worker.request(op, new Protocol.Extension(name, epoch, WorkerCodec.toTree(args)), timeout);
     }
 
-    /** Takes over what the worker said, which is right even where it was told so by an earlier node process. */
+    /** Adopts the worker's epoch and tag, which an earlier node process may have set. */
     void update(MachineInfo info) {
         epoch = info.epoch();
         tag = info.tag();

@@ -1,15 +1,15 @@
 package dev.stardust.vm.worker;
 
-/** A worker as its node sees it from outside, whether or not it answers. */
+/** The node's handle on a worker's process or thread. It works even if the worker does not respond. */
 public interface RunningWorker {
-    /** The process in which it is. */
+    /** Returns the id of the process that contains the worker. */
     long pid();
 
     boolean isAlive();
 
-    /** Ends it without asking it, and so its VMs. */
+    /** Kills the worker, and with it its VMs. */
     void kill();
 
-    /** How it ended, in words that follow "died"; empty if that is not known. */
+    /** Returns how the worker exited, as text that follows "died". Empty if unknown. */
     String end();
 }

@@ -13,8 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The folder that a strict worker may write to before its VM is known. A rule of Landlock belongs to a folder and not to its name, so it
- * takes the place of the VM's.
+ * The placeholder VM directory of a dedicated worker that is started before its VM is known. Landlock rules follow a
+ * directory rather than its name, so swapping it with the VM's directory gives the worker access to that VM.
  */
 final class SpareFolder {
     private static final Logger LOG = LoggerFactory.getLogger(SpareFolder.class);
@@ -28,7 +28,10 @@ final class SpareFolder {
         return worker.resolve("spare");
     }
 
-    /** Makes it that of a VM that has no machine; each of its files is at its path at all times. Returns whether it could. */
+    /**
+     * Turns the placeholder into the directory of a VM that is not running. Every file stays at its path throughout.
+     * Returns false on failure.
+     */
     static boolean give(Path worker, CreateMachine vm) {
         Path spare = of(worker);
         try (Stream<Path> files = Files.list(vm.folder())) {
@@ -41,7 +44,7 @@ final class SpareFolder {
             FileTree.delete(spare);
             return true;
         } catch (IOException | NativeException e) {
-            LOG.info("VM {} gets a new worker: {}", vm.vm(), e.toString());
+            LOG.info("cannot use a pre-started worker for VM {}, starting a new one: {}", vm.vm(), e.toString());
             return false;
         }
     }

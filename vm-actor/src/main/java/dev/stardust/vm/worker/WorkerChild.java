@@ -1,9 +1,9 @@
 package dev.stardust.vm.worker;
 
 /**
- * A worker that is a process.
+ * A worker that runs as a separate process.
  *
- * @param child the same as this JVM knows it, or null if an earlier node process started it
+ * @param child the JVM's handle on it, or null if an earlier node process started it
  */
 record WorkerChild(ProcessId process, Process child) implements RunningWorker {
     @Override
@@ -11,7 +11,7 @@ record WorkerChild(ProcessId process, Process child) implements RunningWorker {
         return process.pid();
     }
 
-    /** {@inheritDoc} A child of this JVM is so until the JVM has its exit status, which {@link #end} tells. */
+    /** {@inheritDoc} A child of this JVM counts as alive until its exit status is available to {@link #end}. */
     @Override
     public boolean isAlive() {
         return child == null ? process.isAlive() : child.isAlive();
@@ -27,7 +27,7 @@ record WorkerChild(ProcessId process, Process child) implements RunningWorker {
         if (child == null) {
             return "";
         }
-        // The shell's way to tell a signal: 128 and its number.
+        // As in a shell, a status above 128 is 128 plus the signal number.
         int status = child.exitValue();
         return status > 128 ? " of signal " + (status - 128) : " with exit status " + status;
     }

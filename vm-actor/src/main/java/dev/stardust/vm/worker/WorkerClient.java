@@ -13,13 +13,16 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** A node's end of one connection to a worker. Stages complete on its reading thread. */
+/**
+ * The node's end of one connection to a worker. It matches replies to requests, and stages complete on its reader
+ * thread.
+ */
 final class WorkerClient implements AutoCloseable {
     /** Called on the reading thread. */
     interface Listener {
         void onEvent(String name, JsonNode body);
 
-        /** The connection is gone; whether the worker is too, is another question. */
+        /** The connection was lost. The worker may still be alive. */
         void onClosed(String why);
     }
 
@@ -36,7 +39,7 @@ final class WorkerClient implements AutoCloseable {
         this.connection = new NodeConnection(channel, new Handler());
     }
 
-    /** Throws {@link IOException} if nobody listens. */
+    /** Throws {@link IOException} if the worker is not listening. */
     static WorkerClient connect(Path workerDir, Listener listener) throws IOException {
         String id = workerDir.getFileName().toString();
         SocketChannel channel =
@@ -46,7 +49,7 @@ final class WorkerClient implements AutoCloseable {
         return client;
     }
 
-    /** The reply's body; fails with a {@link WorkerException}. */
+    /** Sends a request and returns the reply's body. Fails with a {@link WorkerException}. */
     CompletableFuture<JsonNode> request(String op, Object body, Duration timeout) {
         long id = ids.incrementAndGet();
         CompletableFuture<JsonNode> reply = new CompletableFuture<>();
@@ -57,7 +60,7 @@ final class WorkerClient implements AutoCloseable {
             reply.completeExceptionally(e);
         }
         if (closed) {
-            // Looked at after the reply was made pending, so that either this or the closing fails it.
+            // Checked after the request is registered, so that either this code or onClosed fails it.
             reply.completeExceptionally(lost("the connection is closed"));
         }
         return reply.copy().orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS).handle((answer, failure) -> {
@@ -91,7 +94,7 @@ final class WorkerClient implements AutoCloseable {
             } else if (message instanceof Message.Reply reply) {
                 CompletableFuture<JsonNode> waiting = pending.remove(reply.id());
                 if (waiting == null) {
-                    return; // It came after its timeout.
+                    return; // The request has already timed out.
                 }
                 if (reply.error() == null) {
                     waiting.complete(reply.body());
@@ -99,7 +102,7 @@ final class WorkerClient implements AutoCloseable {
                     waiting.completeExceptionally(reply.error());
                 }
             } else {
-                throw new IllegalArgumentException("a node takes no requests from a worker");
+                throw new IllegalArgumentException("unexpected request from a worker");
             }
         }
 

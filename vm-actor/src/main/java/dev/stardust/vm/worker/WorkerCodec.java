@@ -10,9 +10,9 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.dataformat.cbor.CBORFactory;
 import java.io.IOException;
 
-/** Records to and from the CBOR that nodes and workers speak. */
+/** Converts records to and from the CBOR encoding of the node-worker protocol. */
 public final class WorkerCodec {
-    /** A frame of tiny tokens must not fill a worker's small heap: tokens are bounded, not bytes alone. */
+    /** Limits tokens as well as bytes, so that a frame of tiny tokens cannot exhaust a worker's small heap. */
     private static final StreamReadConstraints LIMITS = StreamReadConstraints.builder()
             .maxNestingDepth(32)
             .maxTokenCount(100_000)
@@ -27,15 +27,15 @@ public final class WorkerCodec {
 
     private WorkerCodec() {}
 
-    /** The tree of a record or any other value that Jackson knows. */
+    /** Converts a record, or any other value that Jackson supports, to a tree. */
     public static JsonNode toTree(Object value) {
         return value instanceof JsonNode node ? node : MAPPER.valueToTree(value);
     }
 
     /**
-     * The record in a tree.
+     * Converts a tree to a record.
      *
-     * @throws WorkerException {@code BAD_REQUEST} naming what does not fit
+     * @throws WorkerException {@code BAD_REQUEST}, describing the mismatch
      */
     public static <T> T fromTree(JsonNode tree, Class<T> type) {
         try {

@@ -8,9 +8,9 @@ import java.io.UncheckedIOException;
 public final class WorkerException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    /** What kind of failure a worker or the way to it reports; on the wire by its lower-case name. */
+    /** The kind of failure, reported by the worker or the connection. It is sent as its lower-case name. */
     public enum Code {
-        /** The body of the request is not what the operation takes. */
+        /** The request body is invalid for the operation. */
         BAD_REQUEST,
         /** The worker has no such operation. */
         UNKNOWN_OP,
@@ -20,15 +20,17 @@ public final class WorkerException extends RuntimeException {
         WRONG_OWNER,
         /** The worker holds no such VM. */
         NO_SUCH_VM,
-        /** The request does not fit what is there: a VM of that name, another epoch, VMs left at a shutdown. */
+        /**
+         * The request conflicts with the worker's state: a duplicate VM name, another epoch, or VMs left at shutdown.
+         */
         CONFLICT,
-        /** The machine itself failed to do it. */
+        /** The machine failed to perform the operation. */
         MACHINE,
         /** No answer in time; the request may still take effect. */
         TIMEOUT,
         /** The connection or the worker is gone; the request may have taken effect. */
         LOST,
-        /** A defect: something nobody foresaw. */
+        /** An unexpected error, which indicates a bug. */
         INTERNAL
     }
 
@@ -48,7 +50,7 @@ public final class WorkerException extends RuntimeException {
         return code;
     }
 
-    /** What went wrong with a machine, and with what was being done. */
+    /** Wraps a machine failure, prefixing its message with {@code doing}. */
     public static WorkerException of(String doing, Throwable failure) {
         Throwable cause = Causes.of(failure);
         while (cause instanceof UncheckedIOException && cause.getCause() != null) {
@@ -57,7 +59,7 @@ public final class WorkerException extends RuntimeException {
         return new WorkerException(Code.MACHINE, doing + ": " + Causes.text(cause), cause);
     }
 
-    /** What a stage failed with, as what it was before stages wrapped it. */
+    /** Unwraps the failure of a stage and converts it to a WorkerException. */
     static WorkerException of(Throwable failure) {
         Throwable cause = Causes.of(failure);
         if (cause instanceof WorkerException known) {

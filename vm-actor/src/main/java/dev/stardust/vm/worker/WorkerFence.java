@@ -6,31 +6,34 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 
-/** When the workers that end with their host's lease are killed. Of the thread of {@link Workers}. */
+/**
+ * Sends the host's lease deadline to fenced workers, which the kernel kills at that time so that their VMs can fail
+ * over safely. Used only on the {@link Workers} thread.
+ */
 final class WorkerFence {
-    /** Of a node that has not said yet. */
+    /** The deadline before the node has set one. */
     private static final long UNKNOWN = -1;
 
     private static final String ENDED =
-            "it was ended since its host had lost touch with the cluster, which may start it elsewhere";
+            "it was killed because its host lost contact with the cluster, which may restart it on" + " another host";
 
     private long atNs = UNKNOWN;
 
-    /** What each was told last, by its id. */
+    /** The deadline last sent to each worker, by worker id. */
     private final Map<String, Long> told = new HashMap<>();
 
-    /** Completes when all these have heard it. */
+    /** Sets a new deadline. Completes when all of these workers have acknowledged it. */
     CompletableFuture<Void> move(long newAtNs, Stream<WorkerHandle> workers) {
         atNs = newAtNs;
         return CompletableFuture.allOf(workers.map(this::tell).toArray(CompletableFuture[]::new));
     }
 
-    /** Completes when a worker that is to get a VM has heard it. */
+    /** Sends the deadline to a worker that is about to get a VM. Completes when the worker has acknowledged it. */
     CompletableFuture<?> arm(WorkerHandle worker) {
         if (atNs == UNKNOWN || hasPassed(atNs)) {
             throw new WorkerException(
                     WorkerException.Code.CONFLICT,
-                    "its host has no lease of the cluster, so it may run elsewhere: see 'stardust cluster status'");
+                    "its host has no valid cluster lease, so the VM may already run on another host: check" + " 'stardust cluster status'");
         }
         return tell(worker);
     }
@@ -40,7 +43,7 @@ final class WorkerFence {
         return worker.request(Protocol.FENCE, new Protocol.Fence(atNs));
     }
 
-    /** Why a worker has died: for that, unless its time had come. */
+    /** Returns why a worker died: the fence if its deadline has passed, otherwise {@code reason}. */
     String death(String worker, String reason) {
         Long last = told.remove(worker);
         return last != null && hasPassed(last) ? ENDED : reason;

@@ -5,10 +5,10 @@ import java.io.IOException;
 import java.nio.file.Path;
 
 /**
- * {@code worker.json}: which process a worker's folder belongs to.
+ * The file {@code worker.json}, which records the process that owns a worker directory.
  *
  * @param startTicks see {@link ProcessId}
- * @param protocol the version of the protocol it speaks
+ * @param protocol the worker's protocol version
  */
 record WorkerFile(String id, long pid, long startTicks, int protocol) {
     static final String NAME = "worker.json";

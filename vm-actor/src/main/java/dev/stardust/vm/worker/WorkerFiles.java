@@ -15,12 +15,12 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * The files of a worker: what a JVM takes, the node's chunks and bases to read, its own folder, the media driver's and
- * those of VMs to write. A strict worker gets the folder of its one VM; others get all, since which VMs they will hold is
- * not known when they start.
+ * Builds the Landlock file access rules for workers and their QEMU processes. A worker may read the JVM's files and the
+ * node's chunks and bases. It may write to its own directory, the Aeron directory and VM directories. A dedicated
+ * worker gets only its VM's directory. A shared worker gets all of them, because its VMs are unknown when it starts.
  */
 final class WorkerFiles {
-    /** Public files of the system: libraries, what finds them, time zones, sources of random numbers. */
+    /** Public system files: libraries, loader configuration, time zones and random devices. */
     private static final List<String> SYSTEM = List.of(
             "/lib",
             "/lib64",
@@ -36,10 +36,10 @@ final class WorkerFiles {
             "/dev/urandom",
             "/dev/null");
 
-    /** Loads every program of x86-64, by its ABI. */
+    /** The dynamic loader, at the path that the x86-64 ABI fixes. */
     private static final Path LOADER = Path.of("/lib64/ld-linux-x86-64.so.2");
 
-    /** A worker reads its own start time and page map there. Rules cannot name a process that is yet to come. */
+    /** A worker reads its own start time and page map here. A rule cannot name a process that does not exist yet. */
     private static final Path PROC = Path.of("/proc");
 
     private static final Path KVM = Path.of("/dev/kvm");
@@ -51,8 +51,8 @@ final class WorkerFiles {
     private WorkerFiles() {}
 
     /**
-     * The rules for the QEMU of one VM, of which its worker allows all: what is its VM's, and nothing of the disks, which
-     * the worker serves.
+     * Returns the rules for one VM's QEMU, a subset of its worker's. They exclude the disk data, which the worker
+     * serves.
      */
     static Landlock ofQemu(CreateMachine vm) throws IOException {
         Landlock files = system().execute(jspawnhelper(Path.of(System.getProperty("java.home"))));
@@ -88,15 +88,15 @@ final class WorkerFiles {
     private static void addNetworks(Landlock files, CreateMachine vm) {
         vm.devices().nics().stream().filter(Nic::isMadeUp).forEach(nic -> {
             files.connect();
-            // Landlock knows no UDP.
+            // Landlock does not restrict UDP.
             nic.ports().stream().filter(port -> !port.isUdp()).forEach(port -> files.listen(port.hostPort()));
         });
     }
 
     /**
-     * Makes the folders that are missing and the rules for a worker.
+     * Creates missing directories and returns the rules for a worker.
      *
-     * @param folder the worker's
+     * @param folder the worker's directory
      */
     static Landlock of(WorkerSettings settings, Path folder, WorkerUse use) throws IOException {
         CreateMachine only = use.only();
@@ -118,7 +118,7 @@ final class WorkerFiles {
         Path data = settings.workersDir().getParent();
         Path vms = DataLayout.vms(data);
         if (Files.exists(TUN)) {
-            // Without rights over networks it opens taps that are there, and makes none.
+            // Without CAP_NET_ADMIN the worker can open existing taps but cannot create any.
             files.device(TUN);
         }
         Path shared = DataLayout.sharedMemory(data);
@@ -128,7 +128,7 @@ final class WorkerFiles {
         if (use.qemu()) {
             QemuFiles.add(files);
             if (only == null || use.spare()) {
-                // Each of its QEMUs is held to the ports of its own VM.
+                // Each QEMU is separately restricted to its own VM's ports.
                 files.connect().listenAnywhere();
             } else {
                 addNetworks(files, only);
@@ -146,13 +146,13 @@ final class WorkerFiles {
         return files.read(made(DataLayout.segments(data)))
                 .read(made(DataLayout.bases(data)))
                 .read(made(DataLayout.bootFiles(data)))
-                // Not its folder aeron: a restarted node makes that anew.
+                // Allow the parent of the aeron directory, because a restarted node recreates that directory.
                 .write(made(DataLayout.run(data)))
                 .write(made(only == null ? vms : use.spare() ? SpareFolder.of(folder) : vms.resolve(only.vm())))
                 .write(folder);
     }
 
-    /** Disks that outlive the VM. Their layers lie beside each other, as those of the VM's own do. */
+    /** Allows the VM's volumes. Each volume keeps all of its layers in one directory. */
     private static void addVolumes(Landlock files, Path vm, List<DiskFiles> disks) {
         for (DiskFiles disk : disks) {
             Path extents = Path.of(disk.extents());
@@ -171,7 +171,7 @@ final class WorkerFiles {
         return Files.createDirectories(folder);
     }
 
-    /** The JDK, and what its links lead to: Debian keeps its settings in /etc. */
+    /** Allows the JDK and the targets of its symbolic links. Debian keeps the JDK's settings in /etc. */
     private static void addJava(Landlock files, Path home) throws IOException {
         files.read(home).execute(home.resolve("bin").resolve("java")).execute(jspawnhelper(home));
         for (Path folder : List.of(home.resolve("conf"), home.resolve("lib"))) {
@@ -181,7 +181,7 @@ final class WorkerFiles {
         }
     }
 
-    /** Starts programs for a JVM. */
+    /** The JVM's helper for starting processes. */
     private static Path jspawnhelper(Path home) {
         return home.resolve("lib").resolve("jspawnhelper");
     }
@@ -192,7 +192,7 @@ final class WorkerFiles {
         }
     }
 
-    /** Puts a process into a session of its own. */
+    /** Finds the program that starts a process in a new session. */
     static Path setsid() throws IOException {
         return Programs.require("setsid", "util-linux");
     }

@@ -7,16 +7,16 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * One worker process as its node sees it: keeps a connection to it for as long as it lives, and finds out when it does
- * not. Everything runs on the node's one workers thread except {@link #request}.
+ * Keeps the node connected to one worker process, reconnecting as needed, and detects when the worker dies. All methods
+ * except {@link #request} run on the {@link Workers} thread.
  */
 final class WorkerHandle {
     private static final long FIRST_RETRY_MS = 20;
     private static final long LAST_RETRY_MS = 1_000;
 
-    /** What the owner of the handle is told, on the workers thread. */
+    /** Callbacks to the handle's owner, on the {@link Workers} thread. */
     interface Observer {
-        /** The worker answered; what it holds now. Also after a connection was lost and found again. */
+        /** The worker has answered the handshake with its current machines. Also called after a reconnection. */
         void connected(WorkerHandle worker, Protocol.HelloReply hello);
 
         void event(WorkerHandle worker, String name, JsonNode body);
@@ -24,7 +24,7 @@ final class WorkerHandle {
         /** The process is gone. */
         void died(WorkerHandle worker, String reason);
 
-        /** The process lives, but refuses this node for good. */
+        /** The process is alive but permanently rejects this node. */
         void refused(WorkerHandle worker, WorkerException why);
     }
 
@@ -72,12 +72,12 @@ final class WorkerHandle {
                                 failure -> CompletableFuture.failedFuture(told(WorkerException.of(failure))));
     }
 
-    /** What an older worker cannot do is nobody's mistake. */
+    /** Replaces an older worker's "unknown operation" error with advice for the user. */
     private WorkerException told(WorkerException failure) {
         return failure.code() == WorkerException.Code.UNKNOWN_OP && speaks < Protocol.VERSION
                 ? new WorkerException(
                         failure.code(),
-                        "the VM was started by an older Stardust, which cannot do that: stop it and start it again",
+                        "the VM was started by an older Stardust version that does not support this operation: stop" + " the VM and start it again",
                         failure)
                 : failure;
     }
@@ -86,14 +86,14 @@ final class WorkerHandle {
         WorkerException known = refusal;
         if (over) {
             return new WorkerException(
-                    WorkerException.Code.LOST, "worker " + id() + ", process " + process.pid() + ", is gone");
+                    WorkerException.Code.LOST, "worker " + id() + " (process " + process.pid() + ") has exited");
         }
         return known != null
                 ? known
-                : new WorkerException(WorkerException.Code.LOST, "worker " + id() + " cannot be reached for now");
+                : new WorkerException(WorkerException.Code.LOST, "worker " + id() + " is temporarily unreachable");
     }
 
-    /** Tries to reach the worker until it answers, is dead or the handle is closed. */
+    /** Retries until the worker responds, the worker dies or the handle is closed. */
     void connect() {
         if (over) {
             return;
@@ -121,7 +121,7 @@ final class WorkerHandle {
                         loop));
     }
 
-    /** Lets go of the worker, which lives on. */
+    /** Disconnects. The worker keeps running. */
     void close() {
         over = true;
         WorkerClient current = client;
@@ -158,7 +158,7 @@ final class WorkerHandle {
             if (forGood) {
                 refusal = e;
                 observer.refused(this, e);
-                // Nobody will tell of its death now, so it is asked for from time to time.
+                // Without a connection, the worker's death can be detected only by polling.
                 retryMs = LAST_RETRY_MS;
             }
             retryLater();

@@ -3,22 +3,24 @@ package dev.stardust.vm.worker;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** How a node's workers come to be. */
+/** Starts workers for a node, as processes or, in tests, as threads. */
 @FunctionalInterface
 public interface WorkerLauncher {
-    /** Starts a worker in a folder that is not there yet. It serves its VMs on the socket in that folder some time later. */
+    /**
+     * Starts a worker in a directory that does not exist yet. Returns before the worker listens on its socket there.
+     */
     RunningWorker start(WorkerSettings settings, Path folder, WorkerUse use) throws IOException;
 
-    /** Whether a worker can be killed, and its node live on. */
+    /** Whether workers are separate processes, which can be killed without killing the node. */
     default boolean startsProcesses() {
         return true;
     }
 
-    /** Workers are processes, which outlive the node's. */
+    /** Returns a launcher of worker processes, which outlive the node process. */
     static WorkerLauncher processes() {
         return (settings, folder, use) -> {
             Process child = WorkerProcess.spawn(settings, folder, use);
-            // A process that is over at once has a pid of which nothing is known any more.
+            // A process that exits immediately has no readable start time.
             ProcessId process = ProcessId.of(child.pid()).orElse(new ProcessId(child.pid(), -1));
             return new WorkerChild(process, child);
         };

@@ -4,16 +4,16 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.concurrent.CompletionStage;
 
 /**
- * An operation that another module adds to a worker. Runs on the connection's reading thread, so it must return at
- * once; the stage's value, a map, becomes the reply, its failure the error.
+ * An extension operation that another module adds to a worker. It runs on the connection's reader thread, so it must
+ * not block. The stage's value, a map, becomes the reply, and its failure becomes the error.
  */
 @FunctionalInterface
 public interface WorkerOp {
     /**
      * Starts the operation.
      *
-     * @param args what the node gave to {@link RemoteMachine#request}
-     * @param vm the machine it was asked of
+     * @param args the arguments that the node passed to {@link RemoteMachine#request}
+     * @param vm the target machine
      */
     CompletionStage<JsonNode> handle(JsonNode args, HostedMachine vm, EventSink events);
 }

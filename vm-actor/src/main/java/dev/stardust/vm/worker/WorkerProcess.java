@@ -16,7 +16,7 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Starts a worker process in a folder of its own. */
+/** Starts a worker process in its own directory, and finds it again after the node restarts. */
 final class WorkerProcess {
     private static final Logger LOG = LoggerFactory.getLogger(WorkerProcess.class);
     private static final int LOG_TAIL_BYTES = 2_000;
@@ -24,22 +24,21 @@ final class WorkerProcess {
     /** {@code sun_path} of unix(7) holds 108 bytes with the final NUL. */
     private static final int MAX_SOCKET_PATH_BYTES = 107;
 
-    /** What a worker gets of the node's environment, which may hold secrets. */
+    /** The only variables that a worker inherits, because the node's environment may contain secrets. */
     private static final Set<String> ENVIRONMENT = Set.of(
             "PATH", "LANG", "LC_ALL", "LC_CTYPE", "TZ", "LD_LIBRARY_PATH", "JAVA_TOOL_OPTIONS", HostSystem.VARIABLE);
 
     private WorkerProcess() {}
 
     /**
-     * Makes the folder and starts the process in a session of its own, so that a Ctrl-C meant for the node does not
-     * reach it. Its output goes to the folder's {@code log}. Do not ask for the process's {@code onExit}, see
-     * {@link Confinement#run}.
+     * Creates the directory and starts the process in a new session, so that a Ctrl-C for the node does not reach it.
+     * Its output goes to the file {@code log} there. Do not call the process's {@code onExit}; see {@link
+     * Confinement#run}.
      */
     static Process spawn(WorkerSettings settings, Path folder, WorkerUse use) throws IOException {
         Path socket = folder.resolve(WorkerRuntime.SOCKET_NAME);
         if (socket.toString().getBytes(StandardCharsets.UTF_8).length > MAX_SOCKET_PATH_BYTES) {
-            throw new IOException("the path " + socket + " is longer than the " + MAX_SOCKET_PATH_BYTES
-                    + " bytes a unix socket may have: choose a shorter data folder");
+            throw new IOException("the socket path " + socket + " is longer than the Unix limit of " + MAX_SOCKET_PATH_BYTES + " bytes: choose a data directory with a shorter path");
         }
         Files.createDirectories(settings.workersDir());
         Files.createDirectory(folder, OwnerOnly.folder());
@@ -50,7 +49,7 @@ final class WorkerProcess {
                     .redirectOutput(log(folder).toFile())
                     .redirectErrorStream(true);
             Programs.keepOnly(ENVIRONMENT, builder);
-            // One malloc arena for each of a worker's many threads would cost more than the little contention there is.
+            // A malloc arena per thread would waste memory, and there is little contention.
             builder.environment().put("MALLOC_ARENA_MAX", "2");
             return settings.confined() && HostSystem.IS_LINUX
                     ? Confinement.run(WorkerFiles.of(settings, folder, use), builder::start)
@@ -99,9 +98,9 @@ final class WorkerProcess {
     }
 
     /**
-     * The process that serves that folder, found by its command line; else the one that the folder's {@code worker.json}
-     * names, if it is dead or dying. A worker wrote that file, so it must not lead the node to any other process, which
-     * the node would kill one day.
+     * Finds a directory's worker by its command line. Otherwise returns the process named in {@code worker.json}, but
+     * only if it is dead or exiting. The worker writes that file, so trusting it could make the node kill an unrelated
+     * process.
      */
     static Optional<ProcessId> find(Path folder) {
         return ProcessHandle.allProcesses()
@@ -111,7 +110,7 @@ final class WorkerProcess {
                 .or(() -> ended(folder));
     }
 
-    /** Where the folder was when a process began to serve it that goes on; empty if it was always here. */
+    /** Returns the old data directory if a running worker was started there before the directory was moved. */
     static Optional<String> movedFrom(Path folder) {
         String ending = "/workers/" + latin1(folder.getFileName()) + "\0";
         return ProcessHandle.allProcesses()
@@ -128,20 +127,20 @@ final class WorkerProcess {
                     .filter(process ->
                             !process.isAlive() || commandLine(process.pid()).isEmpty());
         } catch (IOException e) {
-            LOG.warn("cannot read which process {} belongs to: {}", folder, e.getMessage());
+            LOG.warn("cannot read which process owns the worker directory {}: {}", folder, e.getMessage());
             return Optional.empty();
         }
     }
 
-    /** The folder is the last argument, each of which ends with a NUL (proc(5)); ProcessHandle cuts long ones off. */
+    /** The directory is the last NUL-terminated argument (proc(5)). ProcessHandle would truncate long command lines. */
     private static boolean isWorkerOf(long pid, Path folder) {
         return commandLine(pid).endsWith("\0" + latin1(folder) + "\0");
     }
 
-    /** Empty also for one that has ended, is ending, or is not ours to look at. */
+    /** Returns an empty string if the process has exited, is exiting or is not readable. */
     private static String commandLine(long pid) {
         if (!HostSystem.IS_LINUX) {
-            return ""; // There its file is believed: a worker that is not confined could kill by itself.
+            return ""; // Here worker.json is trusted, because an unsandboxed worker could kill processes itself.
         }
         try {
             return Files.readString(Path.of("/proc/" + pid + "/cmdline"), StandardCharsets.ISO_8859_1);
@@ -154,7 +153,7 @@ final class WorkerProcess {
         return new String(folder.toString().getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
     }
 
-    /** The end of a worker's log, to be shown with the news of its death. */
+    /** Returns the end of a worker's log, for the report of its death. */
     static String logTail(Path folder) {
         try (RandomAccessFile file = new RandomAccessFile(log(folder).toFile(), "r")) {
             long length = file.length();
@@ -167,7 +166,7 @@ final class WorkerProcess {
         }
     }
 
-    /** Native libraries are unpacked there. */
+    /** The directory into which native libraries are unpacked. */
     private static Path temp(Path folder) {
         return folder.resolve("tmp");
     }

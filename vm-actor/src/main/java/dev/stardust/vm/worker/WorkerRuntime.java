@@ -16,33 +16,35 @@ import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The inside of a worker process. */
+/** The main loop of a worker process: it installs the sandbox and serves the node's requests until shutdown. */
 public final class WorkerRuntime {
     static final String SOCKET_NAME = "sock";
 
-    /** The link in a node's data to where disks are in memory, once for all. */
+    /** The name of the link in the data directory that points to the shared in-memory disk cache. */
     public static final String SHARED = DataLayout.SHARED_MEMORY;
 
-    /** The folder in a node's data that kernels and initrds are in which several VMs start with. */
+    /** The subdirectory of the data directory that holds the kernels and initrds that VMs share. */
     public static final String BOOT = DataLayout.BOOT_FILES;
 
-    /** The property that tells a worker to limit its system calls; with this value all but connections. */
+    /**
+     * The system property that enables the worker's seccomp filter. The value {@link #CONNECTS} also allows connect(2).
+     */
     static final String CONFINED = "stardust.confined";
 
     static final String CONNECTS = "connects";
 
-    /** Or those of a worker that starts other programs; for one that starts a single one all others too once that runs. */
+    /** The values for workers that start QEMU. A worker for one QEMU installs the strict filter once that QEMU runs. */
     static final String STARTS_MANY = "starts-many";
 
     static final String STARTS_ONE = "starts-one";
 
-    /** The property that tells a worker that the memory of its one VM is not all there. */
+    /** The system property that tells a dedicated worker that its VM's memory is loaded lazily. */
     static final String ARRIVES = "stardust.arrives";
 
-    /** The property that tells a worker to make a {@link DeadManTimer}, before it may not any more. */
+    /** The system property that makes a worker create a {@link DeadManTimer} before seccomp forbids it. */
     static final String FENCED = "stardust.fenced";
 
-    /** A guest that was started has the CPU to itself until then. */
+    /** Delays preparing the next machine, so that it does not compete with a guest that has just started. */
     private static final long READY_DELAY_MS = 50;
 
     private static final Logger log = LoggerFactory.getLogger(WorkerRuntime.class);
@@ -50,12 +52,12 @@ public final class WorkerRuntime {
     private WorkerRuntime() {}
 
     /**
-     * Serves VMs on the socket in {@code workerDir}, which exists and is named after the worker. Returns when a node
-     * asked for the end; the caller then exits the process.
+     * Serves VMs on the socket in {@code workerDir}, which must exist and is named after the worker. Returns after a
+     * shutdown request. The caller then exits the process.
      *
-     * @param workerDir {@code DATA/workers/ID}; the chunks of disks are read from {@code DATA/segments}
-     * @param extensions operations of other modules by name
-     * @throws IOException if the folder cannot be used; the text tells why
+     * @param workerDir {@code DATA/workers/ID}; disk chunks are read from {@code DATA/segments}
+     * @param extensions extension operations by name
+     * @throws IOException if the directory cannot be used
      */
     public static void run(Path workerDir, Map<String, WorkerOp> extensions) throws IOException, InterruptedException {
         Path data = workerDir.toAbsolutePath().normalize().getParent().getParent();
@@ -74,15 +76,15 @@ public final class WorkerRuntime {
         }
     }
 
-    /** Does what its first machine would wait for. */
+    /** Performs initialization that would otherwise delay the first machine. */
     private static void warmUp() throws IOException {
         LocalStore.warmUp();
         if (STARTS_ONE.equals(System.getProperty(CONFINED))) {
-            log.info("QEMU makes {}", QemuSupport.find(Accelerator.TCG, false).machine());
+            log.info("QEMU machine type: {}", QemuSupport.find(Accelerator.TCG, false).machine());
         }
     }
 
-    /** The one program that this process starts runs: it starts no other, and does not need to any more. */
+    /** Tightens the filter of a dedicated worker once its only QEMU is running. */
     private static void confineWith(long child) {
         if (STARTS_ONE.equals(System.getProperty(CONFINED))) {
             WorkerSyscalls.filterBeside(child).install();
@@ -107,13 +109,13 @@ public final class WorkerRuntime {
         try (WorkerServer server = new WorkerServer(workerDir, self, factory, extensions)) {
             String confined = System.getProperty(CONFINED);
             if (confined != null && HostSystem.IS_LINUX) {
-                // It listens, and nobody has told it to run a guest yet.
+                // The socket is bound, and no guest has started yet.
                 filter(confined).install();
             }
             self.write(workerDir);
             log.info("worker {} is ready, process {}", self.id(), self.pid());
             server.serve();
         }
-        log.info("worker {} ends", self.id());
+        log.info("worker {} is exiting", self.id());
     }
 }

@@ -17,7 +17,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A worker's end of the socket. Connections come and go; a lost one, or one that sends nonsense, never touches a VM.
+ * Accepts node connections on a worker's socket and dispatches their requests. A lost connection or a malformed message
+ * never affects a VM.
  */
 final class WorkerServer implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(WorkerServer.class);
@@ -44,7 +45,7 @@ final class WorkerServer implements AutoCloseable {
         listener.bind(UnixDomainSocketAddress.of(socket));
     }
 
-    /** Serves until a node asked for a shutdown and got its answer. */
+    /** Serves until a shutdown request has been answered. */
     void serve() throws InterruptedException {
         Thread acceptor = new Thread(null, this::acceptAll, "accept", 256 << 10);
         acceptor.setDaemon(true);
@@ -69,19 +70,19 @@ final class WorkerServer implements AutoCloseable {
                 SocketChannel channel = listener.accept();
                 if (connections.size() >= MAX_CONNECTIONS) {
                     channel.close();
-                    log.warn("refused a connection: {} are open", MAX_CONNECTIONS);
+                    log.warn("refused a connection: the limit of {} is reached", MAX_CONNECTIONS);
                     continue;
                 }
                 NodeConnection connection = new NodeConnection(channel, new Session());
                 connections.add(connection);
                 connection.start("node" + n);
                 if (!listener.isOpen()) {
-                    connection.close(); // It came too late to be closed with the others.
+                    connection.close(); // It was accepted after close() had closed the others.
                 }
             }
         } catch (IOException e) {
             if (listener.isOpen()) {
-                log.error("cannot accept connections any more", e);
+                log.error("stopped accepting connections", e);
             }
         }
     }
@@ -91,14 +92,14 @@ final class WorkerServer implements AutoCloseable {
         connections.forEach(connection -> connection.send(frame));
     }
 
-    /** What a connection has said so far; used by its reading thread alone. */
+    /** The protocol state of one connection. Used only by its reader thread. */
     private final class Session implements NodeConnection.Handler {
         private boolean greeted;
 
         @Override
         public void onMessage(NodeConnection connection, Message message) {
             if (!(message instanceof Message.Request request)) {
-                throw new IllegalArgumentException("a worker takes requests only");
+                throw new IllegalArgumentException("a worker accepts only requests");
             }
             try {
                 handle(connection, request);
@@ -110,14 +111,14 @@ final class WorkerServer implements AutoCloseable {
         @Override
         public void onClosed(NodeConnection connection, String why) {
             connections.remove(connection);
-            log.info("a node's connection ended: {}", why);
+            log.info("the connection to the node closed: {}", why);
         }
 
         private void handle(NodeConnection connection, Message.Request request) {
             if (request.op().equals(Protocol.HELLO)) {
                 hello(connection, request);
             } else if (!greeted) {
-                throw new WorkerException(WorkerException.Code.BAD_REQUEST, "say hello first");
+                throw new WorkerException(WorkerException.Code.BAD_REQUEST, "the first request must be hello");
             } else if (request.op().equals(Protocol.SHUTDOWN)) {
                 shutdown(connection, request);
             } else if (request.op().equals(Protocol.FENCE) && timer != null) {
@@ -136,14 +137,12 @@ final class WorkerServer implements AutoCloseable {
         }
 
         private void hello(NodeConnection connection, Message.Request request) {
-            // The version is looked at before the rest, which may look different in another version.
+            // Check the version first, because the other fields may differ between versions.
             int protocol = request.body().path("protocol").asInt(-1);
             if (protocol != Protocol.VERSION) {
                 throw new WorkerException(
                         WorkerException.Code.VERSION,
-                        "worker " + self.id() + " speaks protocol version " + Protocol.VERSION + ", the node "
-                                + protocol + ": stop its VMs with the Stardust that started them, or end process "
-                                + self.pid());
+                        "worker " + self.id() + " uses protocol version " + Protocol.VERSION + ", but the node uses " + protocol + ": stop the worker's VMs with the Stardust version that started them, or kill process " + self.pid());
             }
             Protocol.Hello hello = WorkerCodec.fromTree(request.body(), Protocol.Hello.class);
             own(new Owner(hello.nodeId(), hello.clusterUuid()));
@@ -171,10 +170,10 @@ final class WorkerServer implements AutoCloseable {
         }
     }
 
-    /** The first node that says hello owns the worker; after that only the same one is heard. */
+    /** The first node to send hello owns the worker. Other nodes are rejected. */
     private synchronized void own(Owner claimed) {
         if (claimed.nodeId() == null || claimed.clusterUuid() == null) {
-            throw new WorkerException(WorkerException.Code.BAD_REQUEST, "hello: nodeId and clusterUuid are needed");
+            throw new WorkerException(WorkerException.Code.BAD_REQUEST, "hello: nodeId and clusterUuid are required");
         }
         if (owner != null && !owner.equals(claimed)) {
             throw new WorkerException(

@@ -7,18 +7,18 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * How a node runs its workers.
+ * The settings with which a node starts and manages its worker processes.
  *
- * @param workersDir the folder {@code workers} of the node's data folder
- * @param nodeId the node's id; a worker answers to the node that spoke to it first
+ * @param workersDir the {@code workers} subdirectory of the data directory
+ * @param nodeId the node's id; a worker accepts only the first node that connects
  * @param clusterUuid the cluster's uuid
  * @param classPath class path of a worker
- * @param mainClass the class whose {@code main} gets the worker's folder and calls {@link WorkerRuntime#run}
+ * @param mainClass the class whose {@code main} takes the worker's directory and calls {@link WorkerRuntime#run}
  * @param javaOptions added to {@link #DEFAULT_JAVA_OPTIONS}, which they override
- * @param maxMachines most VMs in one shared worker; those of QEMU are fewer
- * @param startTimeout how long a worker may take until it answers
+ * @param maxMachines the maximum number of VMs in a shared worker; QEMU workers have a lower limit
+ * @param startTimeout how long a new worker may take to respond
  * @param requestTimeout how long a request may take
- * @param confined whether workers may do only what they need; see {@code docs/internals/security.md}
+ * @param confined whether workers are sandboxed; see {@code docs/internals/security.md}
  */
 public record WorkerSettings(
         Path workersDir,
@@ -31,22 +31,27 @@ public record WorkerSettings(
         Duration startTimeout,
         Duration requestTimeout,
         boolean confined) {
-    /** KVM's cost for each memory operation of a process grows with its VMs; docs/internals/performance.md. */
+    /**
+     * Each memory mapping change in a process gets slower with its number of KVM VMs; see
+     * docs/internals/performance.md.
+     */
     public static final int DEFAULT_MAX_MACHINES = 50;
 
-    /** Each QEMU adds a dozen threads to its worker, and ends with it: a tenth of a JVM is little enough. */
+    /**
+     * Each QEMU adds a dozen threads to its worker and dies with it. At ten, the JVM's cost per VM is already small.
+     */
     private static final int MAX_QEMUS = 10;
 
-    /** For several QEMUs. */
+    /** The heap of a shared QEMU worker. */
     private static final int QEMUS_HEAP_MIB = 256;
 
-    /** For anything else, with guests of some GiB. */
+    /** The heap of other workers, enough for guests of a few GiB. */
     private static final int HEAP_MIB = 64;
 
-    /** A worker has some bitmaps of its guest's pages, of 32 KiB for each GiB: a MiB of heap is enough for so much RAM. */
+    /** A worker keeps several page bitmaps of 32 KiB per GiB of guest RAM. One MiB of heap covers this much RAM. */
     private static final int GUEST_MIB_PER_HEAP_MIB = 4096;
 
-    /** Flags of a small JVM; docs/internals/performance.md has what it costs. */
+    /** JVM options for a small footprint; docs/internals/performance.md has the measurements. */
     public static final List<String> DEFAULT_JAVA_OPTIONS = Stream.concat(
                     Stream.of(
                             "-XX:+UseSerialGC",
@@ -56,7 +61,7 @@ public record WorkerSettings(
                             "-XX:TieredStopAtLevel=1",
                             "-XX:ReservedCodeCacheSize=32m",
                             "-XX:-UsePerfData",
-                            // The C library keeps what it was given back; a JVM without this option goes without.
+                            // glibc keeps freed memory unless it is trimmed. JVMs without the trim option ignore it.
                             "-XX:+IgnoreUnrecognizedVMOptions",
                             "-XX:TrimNativeHeapInterval=60000",
                             "-XX:+DisableAttachMechanism",
@@ -66,7 +71,10 @@ public record WorkerSettings(
                     JvmOptions.ofNative().stream())
             .toList();
 
-    /** For workers that seal pages: only the second compiler has AES done by the processor. It takes what is hottest alone. */
+    /**
+     * JVM options for workers that encrypt pages. Only the C2 compiler uses AES instructions; the thresholds limit it
+     * to the hottest code.
+     */
     public static final List<String> SEALING_JAVA_OPTIONS = List.of(
             "-XX:TieredStopAtLevel=4",
             "-XX:Tier4InvocationThreshold=50000",
@@ -74,7 +82,7 @@ public record WorkerSettings(
             "-XX:Tier4CompileThreshold=150000",
             "-XX:Tier4BackEdgeThreshold=400000");
 
-    /** How large the heap of a worker may become. */
+    /** Returns the {@code -Xmx} option for a worker. */
     static String heap(WorkerUse use) {
         int alone = use.only() == null ? 0 : use.only().memoryMib() / GUEST_MIB_PER_HEAP_MIB;
         return "-Xmx" + (use.qemu() && use.only() == null ? QEMUS_HEAP_MIB : HEAP_MIB + alone) + "m";
@@ -85,7 +93,7 @@ public record WorkerSettings(
         javaOptions = List.copyOf(javaOptions);
     }
 
-    /** The usual limits, confined. */
+    /** Returns settings with the default limits and the sandbox enabled. */
     public static WorkerSettings of(
             Path workersDir,
             String nodeId,
@@ -106,12 +114,12 @@ public record WorkerSettings(
                 true);
     }
 
-    /** Most VMs in one shared worker whose VMs are processes of QEMU. */
+    /** Returns the maximum number of VMs in a shared QEMU worker. */
     int maxQemus() {
         return Math.min(maxMachines, MAX_QEMUS);
     }
 
-    /** The same with or without confinement. */
+    /** Returns a copy with the sandbox enabled or disabled. */
     public WorkerSettings confined(boolean wanted) {
         return new WorkerSettings(
                 workersDir,

@@ -6,7 +6,10 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
-/** What {@link Workers} keeps about a worker. {@code unwanted} are VMs whose creation was reported as failed. */
+/**
+ * The state that {@link Workers} tracks for one worker. {@code unwanted} lists VMs whose creation was reported as
+ * failed and that must be destroyed if they appear.
+ */
 final class WorkerSlot {
     final boolean strict;
     final boolean qemu;
@@ -22,13 +25,13 @@ final class WorkerSlot {
     /** Whether an earlier node process started it. */
     boolean found;
 
-    /** Whether that was another build: the worker keeps the machines that it has, and gets no more. */
+    /** Whether another build started it. Such a worker keeps its machines but gets no new ones. */
     boolean retired;
 
-    /** What a strict one is ready for that has no VM yet, else null. */
+    /** The kind of VM that a pre-started dedicated worker is waiting for, otherwise null. */
     WorkerUse spareFor;
 
-    /** Whether its threads may be waiting for pages, and whether it was killed since they did. */
+    /** Whether its threads may be blocked on lazily loaded pages, and whether it was killed for that reason. */
     boolean mayHang;
 
     boolean killed;

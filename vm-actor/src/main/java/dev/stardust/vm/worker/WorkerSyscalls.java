@@ -11,60 +11,65 @@ import java.util.Arrays;
 import java.util.stream.LongStream;
 
 /**
- * The system calls of a worker that listens: what a JVM, virtual machines, their devices and files take. It makes no
- * process and no socket but local ones, connects to nobody unless its VM has vsock or a network by passt, and signals nobody but itself.
- * {@code docs/internals/security.md} tells why.
+ * The seccomp filters of worker processes. They allow the system calls that the JVM, KVM, devices and disk files need.
+ * A worker on the strictest filter cannot create processes or non-Unix sockets, signal other processes, or connect to
+ * sockets, unless its VM uses vsock, passt or a host directory. {@code docs/internals/security.md} gives the reasons.
  */
 final class WorkerSyscalls {
-    /** Flags of clone(2): what every thread has, and what no thread of ours does. */
+    /** Flags of clone(2): the one that every thread has, and the namespace flags, which are forbidden. */
     private static final int CLONE_THREAD = 0x0001_0000;
 
     private static final int CLONE_NEW_NAMESPACES = 0x7E02_0000;
 
     /**
-     * Flags of openat(2): how a file is opened, O_RDONLY, O_WRONLY or O_RDWR, and O_TRUNC. A file that is opened to be
-     * read must not be cut short, which Landlock stops only from ABI 3 on.
+     * Allowed openat(2) flags: the access mode and O_TRUNC. O_RDONLY with O_TRUNC is forbidden, because Landlock blocks
+     * truncation only from ABI 3.
      */
     private static final int OPEN_MODE = 3;
 
     private static final int O_TRUNC = 01000;
     private static final long[] OPEN = {0, 1, 2, 1 | O_TRUNC, 2 | O_TRUNC};
 
-    /** Commands of fcntl(2): descriptors and their flags. Not F_SETOWN and F_SETSIG, which send signals to others. */
+    /**
+     * Allowed fcntl(2) commands, for descriptors and their flags. F_SETOWN and F_SETSIG could signal other processes.
+     */
     private static final long[] FCNTL = {0, 1, 2, 3, 4, 1030};
 
-    /** Of userfaultfd(2): the kernel cannot be made to wait by it. */
+    /** This userfaultfd(2) flag prevents the process from stalling page faults in the kernel. */
     private static final int UFFD_USER_MODE_ONLY = 1;
 
     private static final int AF_UNIX = 1;
 
-    /** What asks a socket for an interface's number, and what taps take. */
+    /** The ioctls that look up an interface index and configure a tap. */
     private static final long[] NETWORK_IOCTLS = {
         TunIoctl.SIOCGIFINDEX, TunIoctl.TUNSETIFF, TunIoctl.TUNGETIFF, TunIoctl.TUNSETVNETHDRSZ, TunIoctl.TUNSETOFFLOAD
     };
 
-    /** Options of prctl(2): names for threads and for memory. */
+    /** Allowed prctl(2) options: naming threads and memory regions. */
     private static final long[] PRCTL = {15, 0x53564d41};
 
     private WorkerSyscalls() {}
 
     /**
-     * A filter for this process.
+     * Returns the filter for a worker that runs KVM VMs.
      *
-     * @param connects whether connections to sockets of host programs are made here, for its VM's vsock or passt
+     * @param connects whether the worker may connect to host sockets, for vsock or passt
      */
     static Seccomp filter(boolean connects) {
         return filter(connects, false);
     }
 
-    /** @param arrives whether it may set up an {@link ArrivingRam}, which then takes that right away by a filter of its own */
+    /**
+     * @param arrives whether the worker may set up an {@link ArrivingRam}, which then drops that right with another
+     *     filter
+     */
     static Seccomp filter(boolean connects, boolean arrives) {
         Seccomp filter = arrives ? others(ArrivingRam.IOCTLS).allow(Syscall.SECCOMP) : others();
-        // What serves a folder is given descriptors.
+        // virtiofsd receives file descriptors through sendmsg.
         return connects ? filter.allow(Syscall.CONNECT, Syscall.SENDMSG) : filter;
     }
 
-    /** A filter for this process, which has a child that it waits for, looks into, fills and may end. */
+    /** Returns the filter for a worker with one QEMU child, which it may wait for, read, write and kill. */
     static Seccomp filterBeside(long child) {
         return others(ForeignWrites.ioctls())
                 .allow(Syscall.CONNECT, Syscall.SENDMSG, Syscall.WAIT4, Syscall.WAITID, Syscall.PROCESS_VM_READV)
@@ -73,8 +78,9 @@ final class WorkerSyscalls {
     }
 
     /**
-     * A filter for this process and the programs that it starts, which need far more than it does: without what no program
-     * of ours needs, and what bugs of kernels are found in. Each QEMU gives up userfaultfd and process_vm_writev before its guest runs.
+     * Returns the deny-list filter for a worker that starts QEMU, which inherits it and needs many more system calls.
+     * It blocks unneeded calls that are common sources of kernel bugs. Each QEMU drops userfaultfd and
+     * process_vm_writev before its guest runs.
      */
     static Seccomp filterOfStarter() {
         return new Seccomp()
@@ -128,7 +134,7 @@ final class WorkerSyscalls {
                 .allowIf(Syscall.FCNTL, 1, FCNTL)
                 .allowIf(Syscall.PRCTL, 0, PRCTL)
                 .allowIfMasked(Syscall.CLONE, 0, CLONE_THREAD | CLONE_NEW_NAMESPACES, CLONE_THREAD)
-                // Its flags lie in memory, where no filter sees them; the C library then uses clone.
+                // seccomp cannot inspect the flags of clone3. ENOSYS makes the C library fall back to clone.
                 .refuse(Syscall.CLONE3, Errno.ENOSYS)
                 .allow(
                         Syscall.READ,
@@ -139,7 +145,7 @@ final class WorkerSyscalls {
                         Syscall.PWRITE64,
                         Syscall.LSEEK,
                         Syscall.CLOSE,
-                        // The JDK lists a folder with it, as when it begins to encrypt.
+                        // The JDK uses dup to list a directory, for example when it initializes cryptography.
                         Syscall.DUP,
                         Syscall.DUP2,
                         Syscall.FSYNC,
@@ -165,7 +171,7 @@ final class WorkerSyscalls {
                         Syscall.UNLINK,
                         Syscall.UNLINKAT,
                         Syscall.RMDIR)
-                // Consoles and vsock listen in their VM's folder, which Landlock keeps them in.
+                // Consoles and vsock listen in the VM's directory. Landlock prevents other paths.
                 .allowIf(Syscall.SOCKET, 0, AF_UNIX)
                 .allow(
                         Syscall.BIND,
@@ -176,9 +182,9 @@ final class WorkerSyscalls {
                         Syscall.GETSOCKOPT,
                         Syscall.RECVFROM,
                         Syscall.SHUTDOWN)
-                // A socket that is its owner's alone.
+                // Makes a socket accessible only to its owner.
                 .allowIf(Syscall.FCHMOD, 1, 0600)
-                // To no address: what is sent goes to who is connected.
+                // Without an address, data can go only to the connected peer.
                 .allowIf(Syscall.SENDTO, 5, 0)
                 .allow(Syscall.TIMERFD_CREATE, Syscall.TIMERFD_SETTIME, Syscall.TIMER_SETTIME)
                 .allow(
@@ -228,7 +234,7 @@ final class WorkerSyscalls {
                         Syscall.UNAME);
     }
 
-    /** Those that the VMM uses, the one of every exit first. */
+    /** Returns the ioctls that the VMM uses. KVM_RUN comes first, because it is the most frequent. */
     private static long[] ioctls() {
         LongStream first = LongStream.of(KvmIoctl.KVM_RUN.number());
         LongStream others = Arrays.stream(KvmIoctl.values())

@@ -3,12 +3,12 @@ package dev.stardust.vm.worker;
 import java.nio.file.Path;
 
 /**
- * What a worker is for, which decides what it may do.
+ * Describes what a worker will run, which determines its sandbox rules.
  *
- * @param only the one VM that it holds, or null for a worker that VMs share
- * @param qemu whether its VMs are processes of QEMU
- * @param spare whether it is for the next VM like that one
- * @param fenced whether it ends with its host's lease
+ * @param only the VM of a dedicated worker, or null for a shared worker
+ * @param qemu whether its VMs run in QEMU processes
+ * @param spare whether it is pre-started for a future VM like {@code only}
+ * @param fenced whether it is killed when its host's lease expires
  */
 public record WorkerUse(CreateMachine only, boolean qemu, boolean spare, boolean fenced) {
     private static final String FENCED = "f-";
@@ -16,17 +16,20 @@ public record WorkerUse(CreateMachine only, boolean qemu, boolean spare, boolean
     private static final String QEMU = "q-";
     private static final String KVM = "w-";
 
-    /** One that lives on whatever becomes of its host's lease. */
+    /** Describes an unfenced worker. */
     public WorkerUse(CreateMachine only, boolean qemu, boolean spare) {
         this(only, qemu, spare, false);
     }
 
-    /** One that is needed now. */
+    /** Describes an unfenced worker that is needed now. */
     public WorkerUse(CreateMachine only, boolean qemu) {
         this(only, qemu, false);
     }
 
-    /** Whether its VM starts sooner than a worker does, and needs no files but those in its folder. */
+    /**
+     * Whether the VM can use a pre-started worker: it starts faster than a JVM and needs only files in its own
+     * directory.
+     */
     boolean takesSpare() {
         return only != null
                 && !fenced
@@ -36,29 +39,29 @@ public record WorkerUse(CreateMachine only, boolean qemu, boolean spare, boolean
                         .allMatch(disk -> Path.of(disk.extents()).startsWith(only.folder()));
     }
 
-    /** Whether a spare one for this has the rights that the other needs. */
+    /** Whether a worker pre-started for this use has the permissions that {@code other} needs. */
     boolean isLike(WorkerUse other) {
         return only.qemu() == other.only.qemu()
                 && only.devices().connects() == other.only.devices().connects()
                 && WorkerSettings.heap(this).equals(WorkerSettings.heap(other));
     }
 
-    /** For a VM, alone or with others of its kind. */
+    /** Describes a dedicated or shared worker for that VM. */
     static WorkerUse of(CreateMachine vm, boolean strict) {
         return new WorkerUse(strict ? vm : null, vm.qemu() != null);
     }
 
-    /** What the names of such workers' folders begin with. */
+    /** Returns the prefix of the worker's directory name. */
     String prefix() {
         return (only != null ? STRICT : qemu ? QEMU : KVM) + (fenced ? FENCED : "");
     }
 
-    /** The same that ends with its host's lease. */
+    /** Returns a fenced copy. */
     WorkerUse behindFence() {
         return new WorkerUse(only, qemu, spare, true);
     }
 
-    /** Whether the worker of that name does. */
+    /** Whether the worker of that name is fenced. */
     public static boolean isFenced(String worker) {
         return worker.contains("-" + FENCED);
     }

@@ -30,8 +30,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A node's worker processes. They outlive the node process: {@link #open} finds those that run and their machines.
- * Methods may be called from any thread; the state is kept by one thread.
+ * Manages a node's worker processes, which run its VMs. Workers outlive the node process, and {@link #open} reconnects
+ * to them and their machines. Thread-safe: one internal thread owns the state.
  */
 public final class Workers implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Workers.class);
@@ -39,7 +39,7 @@ public final class Workers implements AutoCloseable {
     private static final long IDLE_END_MS = 2_000;
     private static final Duration HANG_LOOK = Duration.ofSeconds(1);
 
-    /** A guest that was started has the processors to itself until then. */
+    /** Delays pre-starting a worker, so that it does not compete with a guest that has just started. */
     private static final Duration SPARE_DELAY = Duration.ofMillis(1_500);
 
     private static final Duration SPARE_LIFE = Duration.ofMinutes(10);
@@ -63,14 +63,14 @@ public final class Workers implements AutoCloseable {
     }
 
     /**
-     * Finds the workers in the folder. Completes when each has answered, or refused, or turned out to be dead; the
-     * machines of dead ones have been reported as lost by then and their folders removed.
+     * Reconnects to the existing workers. Completes when each has responded, refused or been found dead. By then the
+     * machines of dead workers have been reported as lost and their directories removed.
      */
     public static CompletionStage<Workers> open(WorkerSettings settings, WorkersListener listener) {
         return open(settings, listener, WorkerLauncher.processes());
     }
 
-    /** As {@link #open(WorkerSettings, WorkersListener)}, with new workers made by {@code launcher}. */
+    /** Like {@link #open(WorkerSettings, WorkersListener)}, but starts new workers with {@code launcher}. */
     public static CompletionStage<Workers> open(
             WorkerSettings settings, WorkersListener listener, WorkerLauncher launcher) {
         Workers workers = new Workers(settings, listener, launcher);
@@ -78,36 +78,39 @@ public final class Workers implements AutoCloseable {
     }
 
     /**
-     * Builds a machine in a worker with room, or in a new one.
+     * Creates a machine in a worker with free capacity, or in a new worker.
      *
-     * @param strict whether the worker may hold no other VM
+     * @param strict whether the VM needs a dedicated worker
      */
     public CompletionStage<RemoteMachine> create(CreateMachine spec, boolean strict) {
         return create(spec, strict, null);
     }
 
     /**
-     * As the other.
+     * Creates a machine, in a fenced worker if {@code permit} is not null.
      *
-     * @param permit null, or for a worker that ends with the host's lease: asked once that will, and fails if the VM may not be here
+     * @param permit called once the worker's fence is armed; it must fail if the VM may not run on this host
      */
     public CompletionStage<RemoteMachine> create(
             CreateMachine spec, boolean strict, Supplier<CompletionStage<?>> permit) {
         return make(Protocol.CREATE, spec, strict, permit);
     }
 
-    /** As {@link #create}, and lets it run: in one request, since each costs as much time as some of the building. */
+    /** Like {@link #create}, but also starts the machine. A single request saves a round trip. */
     public CompletionStage<RemoteMachine> start(CreateMachine spec, boolean strict) {
         return start(spec, strict, null);
     }
 
-    /** As the other, with a permit as {@link #create} takes it. */
+    /** Creates and starts a machine, with a permit as for {@link #create}. */
     public CompletionStage<RemoteMachine> start(
             CreateMachine spec, boolean strict, Supplier<CompletionStage<?>> permit) {
         return make(Protocol.START, spec, strict, permit);
     }
 
-    /** Has the kernel kill the workers of VMs with permits at that time of a {@link DeadManTimer}; completes when all have heard it. */
+    /**
+     * Sets the {@link DeadManTimer} time at which the kernel kills fenced workers. Completes when all have acknowledged
+     * it.
+     */
     public CompletionStage<Void> fence(long atNs) {
         return call(() -> fence.move(
                 atNs,
@@ -121,7 +124,7 @@ public final class Workers implements AutoCloseable {
         return call(() -> {
             if (machines.containsKey(spec.vm())) {
                 throw new WorkerException(
-                        WorkerException.Code.CONFLICT, "VM " + spec.vm() + " runs on this host already");
+                        WorkerException.Code.CONFLICT, "VM " + spec.vm() + " is already running on this host");
             }
             WorkerUse use = permit == null
                     ? WorkerUse.of(spec, strict)
@@ -133,7 +136,8 @@ public final class Workers implements AutoCloseable {
             } else if (use.takesSpare()) {
                 loop.later(SPARE_DELAY, () -> keepSpare(use));
             }
-            // In this order: a worker that lives after it was armed proves that the lease has not ended since.
+            // Arm first, then ask for the permit: an armed worker that is still alive proves that the lease has not
+            // expired since.
             CompletableFuture<?> allowed = permit == null
                     ? slot.ready
                     : slot.ready
@@ -149,12 +153,12 @@ public final class Workers implements AutoCloseable {
         });
     }
 
-    /** Makes a machine that stands still that of another VM; its files keep their paths. The one that is given is of no use afterwards. */
+    /** Reassigns a paused machine to another VM. Its files keep their paths. {@code machine} is invalid afterwards. */
     public CompletionStage<RemoteMachine> rename(RemoteMachine machine, String vm, long epoch) {
         return call(() -> {
             WorkerSlot slot = slots.get(machine.workerId());
             if (slot == null || machines.containsKey(vm)) {
-                throw new WorkerException(WorkerException.Code.CONFLICT, machine.name() + " cannot become VM " + vm);
+                throw new WorkerException(WorkerException.Code.CONFLICT, "cannot rename " + machine.name() + " to VM " + vm + ": its worker has exited or the name is in use");
             }
             slot.creating++;
             return slot.handle
@@ -181,7 +185,7 @@ public final class Workers implements AutoCloseable {
         return List.copyOf(machines.values());
     }
 
-    /** What this process, all workers and their VMs take of memory; takes some ms for each GiB. */
+    /** Measures the memory of the node, its workers and their VMs. Takes a few milliseconds per GiB. */
     public CompletionStage<HostMemory> memory() {
         return CompletableFuture.supplyAsync(
                         () -> slots.values().stream()
@@ -196,13 +200,13 @@ public final class Workers implements AutoCloseable {
         return Set.copyOf(machines.keySet());
     }
 
-    /** Lets go of the workers, which live on with their VMs; those without any end. */
+    /** Disconnects from the workers, which keep running their VMs. Idle workers are shut down. */
     @Override
     public void close() {
         try {
             shutdown(false).toCompletableFuture().get(IDLE_END_MS, TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException e) {
-            log.info("a worker without VMs goes on: {}", e.toString());
+            log.info("an idle worker did not shut down: {}", e.toString());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
@@ -213,8 +217,8 @@ public final class Workers implements AutoCloseable {
     }
 
     /**
-     * Ends all workers; with {@code force} also those that hold VMs, which are destroyed. Completes when their processes
-     * are gone; one that does not end in time is killed.
+     * Shuts down idle workers, and with {@code force} all workers and their VMs. Completes when their processes have
+     * exited. A worker that does not exit in time is killed.
      */
     public CompletionStage<Void> shutdown(boolean force) {
         loop.execute(() -> closing = true);
@@ -225,9 +229,10 @@ public final class Workers implements AutoCloseable {
     }
 
     /**
-     * Tells what the strict worker of a VM cannot tell itself: any of its threads may be waiting for a page.
+     * Records that a VM's dedicated worker may be blocked on lazily loaded pages, which the worker cannot report
+     * itself.
      *
-     * @param why for the user; empty once that is over
+     * @param why the reason shown to the user; empty once the wait is over
      */
     public void mayHang(String vm, String why) {
         loop.execute(() -> machine(vm).ifPresent(machine -> {
@@ -239,7 +244,7 @@ public final class Workers implements AutoCloseable {
         }));
     }
 
-    /** A machine's worker was asked to destroy it; one that hangs is killed instead. */
+    /** Waits for a destroy request. A dedicated worker that is blocked on pages is killed instead. */
     CompletionStage<Void> destroying(RemoteMachine machine, CompletableFuture<Void> asked) {
         return call(() -> {
                     WorkerSlot slot = slots.get(machine.workerId());
@@ -275,7 +280,7 @@ public final class Workers implements AutoCloseable {
         });
     }
 
-    /** Runs a step on the workers thread; what it throws fails the stage. */
+    /** Runs a step on the workers thread. An exception fails the stage. */
     private <T> CompletableFuture<T> call(Supplier<CompletionStage<T>> step) {
         return CompletableFuture.supplyAsync(step, loop).thenCompose(stage -> stage);
     }
@@ -300,8 +305,7 @@ public final class Workers implements AutoCloseable {
         WorkerProcess.movedFrom(folder).ifPresent(before -> {
             throw new WorkerException(
                     WorkerException.Code.CONFLICT,
-                    "VMs still run on this data folder under its old path " + before
-                            + ": move it back there, or stop them there before it is moved");
+                    "the data directory was moved while VMs still run from its old path " + before + ": move it back, and stop the VMs before you move it again");
         });
         if (process.isEmpty()) {
             bury(folder, "the worker process died", false);
@@ -310,12 +314,12 @@ public final class Workers implements AutoCloseable {
         WorkerSlot slot = add(folder, new WorkerChild(process.orElseThrow(), null));
         slot.found = true;
         try {
-            // Known before the worker answers, so that none is started a second time if it never does.
+            // Register the VMs before the worker responds, so that none is started twice if it never does.
             for (MachineTable.Held held : MachineTable.left(folder)) {
                 know(slot, new MachineInfo(held.vm(), held.epoch(), "", Phase.RUNNING, ""));
             }
         } catch (IOException e) {
-            log.warn("cannot read which VMs {} holds: {}", folder, e.getMessage());
+            log.warn("cannot read the list of VMs in the worker directory {}: {}", folder, e.getMessage());
         }
         expectReady(slot, () -> {});
         return CompletableFuture.anyOf(slot.ready.exceptionally(failure -> null), slot.gone)
@@ -330,7 +334,10 @@ public final class Workers implements AutoCloseable {
         return slot;
     }
 
-    /** Whoever starts one VM from saved memory in a strict worker will start more: one is kept ready for a while. */
+    /**
+     * Returns a dedicated worker, using a pre-started one if possible. One start from saved memory is often followed by
+     * more.
+     */
     private WorkerSlot slotOfItsOwn(WorkerUse use) {
         if (use.takesSpare()) {
             WorkerSlot spare = spareFor(use).orElse(null);
@@ -367,7 +374,7 @@ public final class Workers implements AutoCloseable {
                 .orElseGet(() -> spawn(use));
     }
 
-    /** A worker takes half a second to start, a VM milliseconds: the next one is started before it is needed. */
+    /** Pre-starts the next worker, because a worker takes half a second to start and a VM only milliseconds. */
     private void keepSpare(WorkerUse use) {
         try {
             if (use.only() == null) {
@@ -376,7 +383,7 @@ public final class Workers implements AutoCloseable {
                 spawnSpare(use);
             }
         } catch (WorkerException e) {
-            log.warn("no worker is ready for the next VM: {}", e.getMessage());
+            log.warn("cannot pre-start a worker for the next VM: {}", e.getMessage());
         }
     }
 
@@ -422,7 +429,7 @@ public final class Workers implements AutoCloseable {
         if (failure != null) {
             WorkerException cause = WorkerException.of(failure);
             if (cause.code() == WorkerException.Code.TIMEOUT || cause.code() == WorkerException.Code.LOST) {
-                // It may be there all the same, and nobody would ever use it.
+                // The machine may have been created anyway, and would then be leaked.
                 destroyUnwanted(slot, made.vm(), made.epoch());
             }
             endIfIdle(slot);
@@ -440,7 +447,7 @@ public final class Workers implements AutoCloseable {
         return machine;
     }
 
-    /** An empty shared worker is kept only if there would be no other of its kind with room. */
+    /** Shuts down an empty worker, unless it is the only shared worker of its kind with free capacity. */
     private void endIfIdle(WorkerSlot slot) {
         if (slot.load() == 0
                 && !slot.ending
@@ -483,13 +490,13 @@ public final class Workers implements AutoCloseable {
         }
         if (WorkerException.of(failure).code() == WorkerException.Code.CONFLICT) {
             slot.ending = false;
-        } else if (force || (!slot.found && slot.load() == 0)) { // A spare one may not listen yet.
+        } else if (force || (!slot.found && slot.load() == 0)) { // A pre-started worker may not be listening yet.
 
             slot.handle.process().kill();
         }
     }
 
-    /** Reports what a dead worker held, unless that was wanted, and removes its folder. */
+    /** Reports a dead worker's VMs as lost, unless it was killed deliberately, and removes its directory. */
     private void bury(Path folder, String reason, boolean wanted) {
         try {
             Orphans.kill(folder);
@@ -503,7 +510,7 @@ public final class Workers implements AutoCloseable {
         }
     }
 
-    /** What happens to one worker. */
+    /** Handles the events of one worker. */
     private final class Watch implements WorkerHandle.Observer {
         private final WorkerSlot slot;
 
@@ -545,8 +552,8 @@ public final class Workers implements AutoCloseable {
                 case Protocol.MACHINE_EVENT -> {
                     MachineInfo info = WorkerCodec.fromTree(body, MachineInfo.class);
                     slot.machines.replace(info.vm(), info);
-                    // An end that was asked for is answered; told as well, it could be taken for that of the next
-                    // machine.
+                    // The reply already confirms a requested destroy. An extra event could be attributed to the VM's
+                    // next machine.
                     if (!(info.phase() == Phase.ENDED && info.reason().equals(MachineLife.DESTROYED))) {
                         listener.machineChanged(info);
                     }

@@ -2,20 +2,20 @@ package dev.stardust.vm.worker;
 
 import com.fasterxml.jackson.databind.JsonNode;
 
-/** What {@link Workers} tell the node, all on one thread, which must not be blocked. */
+/** Receives machine events from {@link Workers}. All callbacks run on one thread and must not block. */
 public interface WorkersListener {
-    /** A machine changed its phase, or was found at another one after the connection had been lost. */
+    /** A machine changed its phase, or was found in another phase after a reconnection. */
     void machineChanged(MachineInfo machine);
 
     /**
-     * A machine is no more, because its worker died: phase FAILED, the reason to be shown to the user. Nothing is left
-     * to be destroyed.
+     * A machine was lost because its worker died. Its phase is FAILED, with a reason for the user. It need not be
+     * destroyed.
      */
     void machineLost(MachineInfo machine);
 
-    /** A guest broke a device's rules; told now and then only of one that does so again and again. */
+    /** A guest driver violated a device's protocol. Repeated faults are rate-limited. */
     default void deviceFaulted(DeviceFault fault) {}
 
-    /** An event of an operation that another module added. */
+    /** An extension operation sent an event. */
     default void workerEvent(String workerId, String name, JsonNode body) {}
 }

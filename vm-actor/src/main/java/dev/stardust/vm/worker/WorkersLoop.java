@@ -9,7 +9,7 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The one thread that keeps the state of {@link Workers}; what a step throws is logged, never swallowed. */
+/** The single thread that owns the state of {@link Workers}. It logs every exception that a task throws. */
 final class WorkersLoop extends ScheduledThreadPoolExecutor {
     private static final Logger log = LoggerFactory.getLogger(WorkersLoop.class);
 
@@ -22,13 +22,13 @@ final class WorkersLoop extends ScheduledThreadPoolExecutor {
         setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
     }
 
-    /** Runs a step after that time, unless the loop was shut down before. */
+    /** Runs a step after a delay, unless the loop has been shut down. */
     void later(Duration delay, Runnable step) {
         unattended(CompletableFuture.runAsync(
                 step, CompletableFuture.delayedExecutor(delay.toMillis(), TimeUnit.MILLISECONDS, this)));
     }
 
-    /** Nobody waits for that stage; its failure is logged. */
+    /** Logs the failure of a stage that has no other consumer. */
     static void unattended(CompletableFuture<?> stage) {
         var unused = stage.exceptionally(failure -> {
             log.warn("{}", failure.toString());
@@ -43,7 +43,7 @@ final class WorkersLoop extends ScheduledThreadPoolExecutor {
             try {
                 step.get();
             } catch (ExecutionException e) {
-                log.error("a step of the workers thread failed", e.getCause());
+                log.error("a task on the workers thread failed", e.getCause());
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
             }

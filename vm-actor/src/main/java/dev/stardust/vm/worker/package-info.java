@@ -1,6 +1,7 @@
 /**
- * VMs live in worker processes. A node spawns workers ({@link dev.stardust.vm.worker.Workers}), talks to them over a
- * unix socket and sees each VM as a {@link dev.stardust.vm.worker.RemoteMachine}; the other end of the socket is
- * {@link dev.stardust.vm.worker.WorkerRuntime}. The frames are in {@code docs/formats.md}.
+ * Runs VMs in worker processes, separate from the node. The node starts workers ({@link
+ * dev.stardust.vm.worker.Workers}), connects to them over Unix sockets and controls each VM through a {@link
+ * dev.stardust.vm.worker.RemoteMachine}. The worker's side is {@link dev.stardust.vm.worker.WorkerRuntime}. {@code
+ * docs/internals/formats-worker.md} describes the protocol.
  */
 package dev.stardust.vm.worker;

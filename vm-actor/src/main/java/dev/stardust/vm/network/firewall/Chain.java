@@ -5,12 +5,12 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A chain of rules.
+ * An iptables or nftables chain, which can be evaluated against a simulated packet.
  *
- * @param table the words that nft names its table by, or empty for one of iptables
- * @param hook where packets enter it, or empty if only others jump to it
- * @param drops what becomes of packets that come to its end
- * @param rules may grow while it is read
+ * @param table the nft family and table name, or empty for iptables
+ * @param hook the netfilter hook, or empty for a chain that is only jumped to
+ * @param drops whether the default policy is to drop
+ * @param rules appended to while the ruleset is parsed
  */
 record Chain(String table, String name, String hook, boolean drops, List<Rule> rules) {
     private static final int MAX_JUMPS = 64;

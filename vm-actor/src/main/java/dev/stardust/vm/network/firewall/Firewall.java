@@ -11,8 +11,8 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * Finds out whether a host's firewall drops what guests behind NAT need, and what its administrator types to let it pass.
- * It is read and never changed: its rules are not ours.
+ * Checks whether the host's firewall drops traffic that guests need, and suggests the commands that allow it. It only
+ * reads the rules and never changes them. Internal: not part of the supported API.
  */
 public final class Firewall {
     private static final String FIREWALLD = "inet firewalld";
@@ -27,32 +27,33 @@ public final class Firewall {
     }
 
     /**
-     * What is dropped of guests behind NAT, and the commands that let it pass.
+     * Checks the traffic of guests behind NAT.
      *
-     * @param bridge the guests' bridge, which need not be there yet
-     * @return nothing if all passes, or if there is no firewall that can be read
+     * @param bridge the guests' bridge, which need not exist yet
+     * @param output runs a command and returns its output, or an empty string if it fails
+     * @return the problem and the commands that fix it; empty if nothing is dropped or the rules cannot be read
      */
     public static String ofNat(String bridge, CommandRunner runner) {
         return ofNat(bridge, iptables(runner), nftables(runner));
     }
 
-    /** The same of guests on a bridge of the host's, where packets between neighbours are shown to its firewall. */
+    /** Checks the traffic between guests on an existing host bridge, which the firewall sees with br_netfilter. */
     public static String ofBridge(String bridge, CommandRunner runner) {
         return ofBridge(bridge, iptables(runner), nftables(runner));
     }
 
     static String ofNat(String bridge, String iptables, String nftables) {
         Map<String, Packet> packets = new LinkedHashMap<>();
-        packets.put("guests' requests for addresses", Packet.dhcp(bridge));
-        packets.put("guests' requests for names", Packet.dns(bridge));
-        packets.put("what guests send to other machines", Packet.outward(bridge));
-        packets.put("what comes to ports that lead to guests", Packet.inward(bridge));
+        packets.put("DHCP requests from guests", Packet.dhcp(bridge));
+        packets.put("DNS requests from guests", Packet.dns(bridge));
+        packets.put("outgoing traffic from guests", Packet.outward(bridge));
+        packets.put("traffic to published ports", Packet.inward(bridge));
         return new Firewall(bridge, iptables, nftables).ask(packets);
     }
 
     static String ofBridge(String bridge, String iptables, String nftables) {
         return new Firewall(bridge, iptables, nftables)
-                .ask(Map.of("what neighbours on the bridge " + bridge + " send each other", Packet.between(bridge)));
+                .ask(Map.of("traffic between machines on the bridge " + bridge, Packet.between(bridge)));
     }
 
     private static String iptables(CommandRunner runner) {
@@ -82,12 +83,11 @@ public final class Firewall {
                 })));
         return dropped.isEmpty()
                 ? ""
-                : "the firewall of this host drops " + String.join(", ", dropped) + "; let it pass with: "
-                        + String.join("; ", commands);
+                : "the firewall of this host drops " + String.join(", ", dropped) + "; allow this traffic with: " + String.join("; ", commands);
     }
 
     private String command(Packet packet, Chain chain, Set<String> names) {
-        // Towards guests our own rules let pass only what they asked for and what comes to their ports.
+        // Allowing all traffic to the bridge is safe: our own rules admit only replies and published ports.
         String way = packet.in().equals(bridge) ? "in" : "out";
         boolean input = packet.hook().equals("input");
         if (chain.table().equals(FIREWALLD)) {
@@ -102,7 +102,7 @@ public final class Firewall {
                     ? "ufw allow in on " + bridge + " to any port 53,67 proto udp"
                     : "ufw route allow " + way + " on " + bridge;
         }
-        // Docker sends packets through a chain for others first, and leaves that as it is.
+        // Docker evaluates DOCKER-USER first and never modifies it.
         boolean docker = !input && names.contains("DOCKER-USER");
         return "iptables -I " + (docker ? "DOCKER-USER" : chain.name()) + " -" + way.charAt(0) + " " + bridge
                 + (input ? " -p udp -m multiport --dports 53,67" : "") + " -j ACCEPT";

@@ -11,7 +11,7 @@ import java.util.function.Predicate;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 
-/** Reads the filter table that iptables-save(8) prints, of either kind of iptables. */
+/** Parses the filter table from the output of iptables-save(8), for both the legacy and the nft backend. */
 final class Iptables {
     private static final Pattern WORD = Pattern.compile("\"(?:[^\"\\\\]|\\\\.)*\"|\\S+");
 
@@ -63,7 +63,7 @@ final class Iptables {
             all = all.and(one == null ? packet -> false : not ? one.negate() : one);
             not = false;
         }
-        return new Rule(all, Verdict.CONTINUE, null); // It only counts.
+        return new Rule(all, Verdict.CONTINUE, null); // A rule without a target only counts packets.
     }
 
     private static Rule ruleTo(Predicate<Packet> matches, String target, boolean stays) {
@@ -71,12 +71,12 @@ final class Iptables {
             case "ACCEPT" -> new Rule(matches, Verdict.ACCEPT, null);
             case "DROP", "REJECT" -> new Rule(matches, Verdict.DROP, null);
             case "RETURN" -> new Rule(matches, Verdict.RETURN, null);
-            // One that is no chain, such as LOG, lets packets go on.
+            // A target that is not a chain, such as LOG, continues with the next rule.
             default -> new Rule(matches, stays ? Verdict.GOTO : Verdict.JUMP, target);
         };
     }
 
-    /** Null for what is not known here. */
+    /** Returns null for an unsupported match. */
     private static Predicate<Packet> match(String option, String value) {
         return switch (option) {
             case "-m", "--comment", "--limit", "--limit-burst" -> packet -> true;

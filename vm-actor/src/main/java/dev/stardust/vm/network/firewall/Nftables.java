@@ -16,18 +16,18 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.StreamSupport;
 
-/** Reads the rules that nft(8) lists as JSON (libnftables-json(5)). */
+/** Parses the JSON ruleset that nft(8) prints (libnftables-json(5)). */
 final class Nftables {
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** Tables that packets of IPv4 come by. */
+    /** The table families that see IPv4 packets. */
     private static final Set<String> FAMILIES = Set.of("ip", "inet");
 
     private Nftables() {}
 
     /**
-     * The chains of each table by name. Those that iptables made are left out: nft does not tell all that their rules ask
-     * for.
+     * Returns each table's chains by name. Skips tables created by iptables, because nft does not show all of their
+     * matches.
      */
     static Collection<Map<String, Chain>> read(String listed) {
         Map<String, Map<String, Chain>> tables = new LinkedHashMap<>();
@@ -90,7 +90,7 @@ final class Nftables {
                     return new Rule(all, verdict, value.path("target").asText());
                 }
                 default -> {
-                    // Counters, logs, limits and marks let packets go on.
+                    // Counters, logs, limits and marks do not decide the verdict.
                 }
             }
         }
@@ -107,7 +107,7 @@ final class Nftables {
         };
     }
 
-    /** What a packet has of what is asked for; nothing if that is not known here, or it is of another protocol. */
+    /** Returns the packet's values for a match expression. Empty if it is unsupported or for another protocol. */
     private static Set<String> values(JsonNode left, Packet packet) {
         String protocol = left.path("payload").path("protocol").asText();
         if (protocol.equals(packet.protocol()) || protocol.equals("th")) {

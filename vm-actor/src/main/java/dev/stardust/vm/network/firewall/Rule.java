@@ -3,22 +3,21 @@ package dev.stardust.vm.network.firewall;
 import java.util.function.Predicate;
 
 /**
- * One rule of a chain.
+ * One firewall rule: a match and a verdict.
  *
- * @param matches whether it is for a packet; not if it asks for what nobody here knows
+ * @param matches whether the rule applies to a packet; false if it uses an unsupported match
  * @param target the chain of a jump
  */
 record Rule(Predicate<Packet> matches, Verdict verdict, String target) {
-    /** What becomes of a packet. */
     enum Verdict {
         ACCEPT,
         DROP,
-        /** On with the next rule. */
+        /** Continues with the next rule. */
         CONTINUE,
-        /** Back to the rule behind the jump that led here. */
+        /** Returns to the calling chain. */
         RETURN,
         JUMP,
-        /** As a jump that does not come back. */
+        /** A jump that does not return. */
         GOTO
     }
 }

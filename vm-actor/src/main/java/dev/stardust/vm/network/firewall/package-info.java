@@ -1,2 +1,2 @@
-/** What the firewall of a host does with the packets of guests, read from its rules. */
+/** Evaluates the host's iptables and nftables rules to detect whether they block guest traffic. */
 package dev.stardust.vm.network.firewall;
