@@ -1,4 +1,4 @@
-/* A machine whose workload is over, and that no host looks at any more, ends. */
+/* Shuts the guest down when its main command has exited and no host is connected any more. */
 #ifndef STARDUST_ABANDON_H
 #define STARDUST_ABANDON_H
 

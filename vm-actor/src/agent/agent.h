@@ -1,8 +1,8 @@
 /*
- * Stardust's agent in a guest: runs commands, copies files, tells what the guest does. One process, one thread, one
- * connection to the host at a time; docs/internals/formats-agent.md has the protocol.
+ * The Stardust guest agent: it runs commands, copies files and reports guest metrics. It is one process with one thread and one
+ * connection to the host at a time. docs/internals/formats-agent.md describes the protocol.
  *
- * Whoever is at the other end owns this machine. It is still never trusted with a length.
+ * The host has full control over this guest, but every length that it sends is still validated.
  */
 #ifndef STARDUST_AGENT_H
 #define STARDUST_AGENT_H

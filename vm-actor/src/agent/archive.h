@@ -1,6 +1,6 @@
 /*
- * Files and folders on their way to or from the host: this program, run as a command in the guest, writes or reads them as records.
- * docs/internals/formats-agent.md has these.
+ * Copies directory trees to and from the host. The agent runs as a command in the guest and writes or reads a stream of
+ * records; see docs/internals/formats-agent.md.
  */
 #ifndef STARDUST_ARCHIVE_H
 #define STARDUST_ARCHIVE_H

@@ -1,4 +1,4 @@
-/* Block devices: which one is meant, and what is on it. */
+/* Finds block devices and identifies their content. */
 #ifndef STARDUST_BLOCKS_H
 #define STARDUST_BLOCKS_H
 

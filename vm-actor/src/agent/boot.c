@@ -38,7 +38,7 @@ static void leave_agent(int program, const char *proc) {
     if (fork() == 0) {
         setsid();
         syscall(SYS_execveat, program, "", arguments, variables, AT_EMPTY_PATH);
-        dprintf(2, "stardust-agent: cannot stay: %s\n", strerror(errno));
+        dprintf(2, "stardust-agent: cannot keep running in the background: %s\n", strerror(errno));
         _exit(1);
     }
 }
@@ -54,7 +54,7 @@ static bool become(const char *program, char **arguments, char **variables) {
 static void take_name(void) {
     const char *host = cmdline_word("stardust.host");
     if (host != NULL && sethostname(host, strlen(host)) < 0) {
-        dprintf(2, "stardust-agent: cannot set the host's name %s: %s\n", host, strerror(errno));
+        dprintf(2, "stardust-agent: cannot set the host name %s: %s\n", host, strerror(errno));
     }
 }
 
@@ -70,7 +70,7 @@ static bool boot_beside(char **arguments, char **variables) {
         umount2("/proc", MNT_DETACH);
     }
     if (program < 0 || proc < 0) {
-        dprintf(2, "stardust-agent: cannot stay beside this initrd: %s\n", strerror(errno));
+        dprintf(2, "stardust-agent: cannot keep running beside the image's initrd: %s\n", strerror(errno));
     } else {
         cmdline_read(proc);
         take_name();
@@ -105,7 +105,7 @@ void boot_follow(int proc) {
     }
     int root = openat(proc, "1/root", O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (root < 0 || fchdir(root) < 0 || chroot(".") < 0) {
-        dprintf(2, "stardust-agent: cannot follow to the root: %s\n", strerror(errno));
+        dprintf(2, "stardust-agent: cannot switch to the image's root file system: %s\n", strerror(errno));
     }
     close(root);
     cmdline_read(proc);

@@ -1,4 +1,4 @@
-/* How this program begins as the first process of a machine, and as the one that stays beside another. */
+/* Starts the agent, either as PID 1 or as a background process beside the image's own init. */
 #ifndef STARDUST_BOOT_H
 #define STARDUST_BOOT_H
 

@@ -1,4 +1,4 @@
-/* Children that ended: this program's own, and as the first process everybody's. */
+/* Reaps exited child processes. As PID 1, the agent also reaps orphans. */
 #ifndef STARDUST_CHILDREN_H
 #define STARDUST_CHILDREN_H
 

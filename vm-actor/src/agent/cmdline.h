@@ -1,4 +1,4 @@
-/* The words for this agent on the kernel's command line. */
+/* Reads the agent's options from the kernel command line. */
 #ifndef STARDUST_CMDLINE_H
 #define STARDUST_CMDLINE_H
 

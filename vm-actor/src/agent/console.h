@@ -1,4 +1,4 @@
-/* The machine's console: takes a copy of what the workload writes, whole lines at a time. */
+/* Copies the main command's output to the guest's console, in whole lines. */
 #ifndef STARDUST_CONSOLE_H
 #define STARDUST_CONSOLE_H
 

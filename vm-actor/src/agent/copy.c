@@ -1,4 +1,4 @@
-/* Files between host and guest: in pieces, holes kept, and gone on with where a copy broke off. */
+/* Copies single files between host and guest in pieces. Preserves holes and resumes interrupted copies. */
 #define _GNU_SOURCE
 #include "agent.h"
 #include "little.h"
@@ -51,7 +51,7 @@ static struct copy *copy_begin(uint32_t number, int kind, int fd) {
 void read_open(const struct frame *frame) {
     char *path = text_field(frame, T_PATH);
     if (path == NULL) {
-        fail(frame->stream, EINVAL, "a file to read needs a path");
+        fail(frame->stream, EINVAL, "a read request needs a path");
         return;
     }
     struct stat status = {0};
@@ -59,7 +59,7 @@ void read_open(const struct frame *frame) {
     if (fd < 0 || fstat(fd, &status) < 0) {
         fail(frame->stream, errno, "cannot read %s", path);
     } else if (!S_ISREG(status.st_mode)) {
-        fail(frame->stream, S_ISDIR(status.st_mode) ? EISDIR : EINVAL, "%s is no regular file", path);
+        fail(frame->stream, S_ISDIR(status.st_mode) ? EISDIR : EINVAL, "%s is not a regular file", path);
     } else {
         struct copy *copy = copy_begin(frame->stream, S_READ, fd);
         if (copy != NULL) {
@@ -107,7 +107,7 @@ void read_go_on(struct stream *stream) {
         }
         ssize_t n = pread(copy->fd, bytes, room, copy->at);
         if (n <= 0) {
-            fail(stream->number, n < 0 ? errno : EIO, "the file ends at byte %lld, earlier than it did", (long long)copy->at);
+            fail(stream->number, n < 0 ? errno : EIO, "the file was truncated to %lld bytes during the copy", (long long)copy->at);
             copy_free(stream);
             return;
         }
@@ -126,7 +126,7 @@ void write_open(const struct frame *frame) {
     char *name = text_field(frame, T_PARTIAL);
     char *partial = NULL;
     if (path == NULL || name == NULL || strchr(name, '/') != NULL || asprintf(&partial, "%s.%s.part", path, name) < 0) {
-        fail(frame->stream, EINVAL, "a file to write needs a path, and a name for what is there of it");
+        fail(frame->stream, EINVAL, "a write request needs a path and a name for the partial file");
         free(path);
         free(name);
         return;

@@ -1,4 +1,4 @@
-/* An address from a DHCP server, kept for as long as it is lent. */
+/* A DHCP client that obtains an address and renews its lease. */
 #ifndef STARDUST_DHCP_H
 #define STARDUST_DHCP_H
 

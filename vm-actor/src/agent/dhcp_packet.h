@@ -1,4 +1,4 @@
-/* Packets of DHCP (RFC 2131, 2132). What comes in may be anything. */
+/* Builds and parses DHCP packets (RFC 2131, 2132). Incoming packets are untrusted. */
 #ifndef STARDUST_DHCP_PACKET_H
 #define STARDUST_DHCP_PACKET_H
 

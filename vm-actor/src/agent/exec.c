@@ -1,4 +1,4 @@
-/* Commands that the host runs, each on a stream of its own; they end with it. */
+/* Runs commands for the host, each on its own stream. Closing the stream kills the command. */
 #define _GNU_SOURCE
 #include "agent.h"
 #include "poll.h"

@@ -52,7 +52,7 @@ const char *filesystems_freeze(unsigned int limit_s) {
     }
     FILE *mounts = setmntent("/proc/self/mounts", "re");
     if (mounts == NULL) {
-        return "what is mounted";
+        return "the mounted file systems";
     }
     bool good = true;
     struct mntent *mount;

@@ -1,4 +1,4 @@
-/* Stops all writing to the guest's disks for a moment, so that a snapshot of them is consistent. */
+/* Freezes and thaws the guest's file systems, so that a snapshot of its disks is consistent. */
 #ifndef STARDUST_FILESYSTEMS_H
 #define STARDUST_FILESYSTEMS_H
 

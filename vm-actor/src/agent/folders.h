@@ -1,4 +1,4 @@
-/* Folders of the guest. */
+/* Creates directories in the guest. */
 #ifndef STARDUST_FOLDERS_H
 #define STARDUST_FOLDERS_H
 

@@ -36,7 +36,7 @@ static bool handle_input(void (*handle)(const struct frame *)) {
         const uint8_t *header = input + at;
         uint32_t length = little32(header);
         if (length > MAX_PAYLOAD || header[5] != 0 || header[6] != 0 || header[7] != 0) {
-            fprintf(stderr, "stardust-agent: what came is no frame\n");
+            fprintf(stderr, "stardust-agent: received an invalid frame\n");
             return false;
         }
         if (input_length - at < HEADER_BYTES + length) {
@@ -106,7 +106,7 @@ uint8_t *frame_room(size_t length) {
         output_room = 2 * (output_length + wanted);
         output = realloc(output, output_room);
         if (output == NULL) {
-            fprintf(stderr, "stardust-agent: no memory left\n");
+            fprintf(stderr, "stardust-agent: out of memory\n");
             exit(1);
         }
     }

@@ -54,7 +54,7 @@ void grow(const char *disk, const char *folder) {
         uint64_t blocks = bytes / (uint64_t)fs.f_bsize;
         uint64_t end = end_of(device);
         if (end != 0 && end < bytes && !is_taken(device, end) && ioctl(root, RESIZE_EXT4, &blocks) < 0) {
-            dprintf(2, "stardust-agent: the filesystem on %s stays smaller than that: %s\n", disk, strerror(errno));
+            dprintf(2, "stardust-agent: cannot grow the file system on %s to the size of the disk: %s\n", disk, strerror(errno));
         }
     }
     if (device >= 0) {

@@ -1,4 +1,4 @@
-/* Filesystems on disks that are larger than they. */
+/* Grows a file system to fill its disk. */
 #ifndef STARDUST_GROW_H
 #define STARDUST_GROW_H
 

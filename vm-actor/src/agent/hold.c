@@ -1,5 +1,7 @@
-/* A child traces all threads, which stand still for as long as it lives. Unlike SIGSTOP this is not told to their parents, and unlike a
-   freezer it needs no cgroups, which are the init's. */
+/*
+ * A child process attaches to all threads with ptrace, which suspends them until it exits. Unlike SIGSTOP, this is invisible to
+ * their parents. Unlike the cgroup freezer, it needs no cgroups, which belong to init.
+ */
 #define _GNU_SOURCE
 #include "hold.h"
 #include "process.h"
@@ -100,7 +102,7 @@ static _Noreturn void hold(void) {
     if (told > 0) {
         run_hook(told == SIGNAL_COPY);
     } else {
-        dprintf(2, "stardust-agent: the host is silent: programs go on, perhaps before their random numbers are new\n");
+        dprintf(2, "stardust-agent: the host did not respond: resuming processes, possibly before the random number generator is reseeded\n");
     }
     _exit(0);
 }

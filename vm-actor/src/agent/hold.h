@@ -1,4 +1,7 @@
-/* Programs wait while their machine is saved, so that none runs on in a copy before that has random numbers and a name of its own. */
+/*
+ * Suspends the guest's processes while the VM is saved, so that none runs in a clone before the clone has its own random seed
+ * and host name.
+ */
 #ifndef STARDUST_HOLD_H
 #define STARDUST_HOLD_H
 

@@ -1,4 +1,4 @@
-/* Where the host is reached: one connection at a time, and for ever. */
+/* Listens for the host and serves one connection at a time, indefinitely. */
 #ifndef STARDUST_HOST_H
 #define STARDUST_HOST_H
 

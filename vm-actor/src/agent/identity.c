@@ -277,10 +277,10 @@ static char given[ID_DIGITS + 1];
 static const char *become_copy(const char *id, const char *name) {
     hold_became(LIFE_COPY);
     if (name != NULL && sethostname(name, strlen(name)) < 0) {
-        return "cannot set the host's name";
+        return "cannot set the host name";
     }
     if (!write_identity_to_any_root(id, name)) {
-        return "cannot write the machine's id and name";
+        return "cannot write the machine id and host name";
     }
     resolver_rename();
     timer_set(&keeping, KEEP_IDENTITY_MS);
@@ -294,9 +294,9 @@ void identity_renew(const struct frame *frame) {
     const char *wrong = NULL;
     if ((id != NULL || name != NULL) && !is_id(id)) {
         errno = EINVAL;
-        wrong = "an identity has 32 digits, 0 to 9 and a to f";
+        wrong = "an identity must be 32 lower-case hex digits";
     } else if (!stir(frame)) {
-        wrong = "cannot stir the random numbers";
+        wrong = "cannot reseed the random number generator";
     } else if (id == NULL) {
         hold_became(LIFE_RESTORED);
     } else if (strcmp(id, given) != 0) {

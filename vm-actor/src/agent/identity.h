@@ -1,4 +1,4 @@
-/* What tells a VM from its copies: machine id, SSH host keys, host name and random numbers. */
+/* Gives a clone its own identity: machine id, SSH host keys, host name and random seed. */
 #ifndef STARDUST_IDENTITY_H
 #define STARDUST_IDENTITY_H
 

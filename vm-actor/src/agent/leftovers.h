@@ -1,4 +1,4 @@
-/* What is to be removed if this program does not come to its end, however that ends it: a second process knows. */
+/* Removes temporary files if this process dies for any reason. A second process keeps the list. */
 #ifndef STARDUST_LEFTOVERS_H
 #define STARDUST_LEFTOVERS_H
 

@@ -1,4 +1,4 @@
-/* Little-endian numbers, as frames, fields and most of what is on disks have them. */
+/* Reads and writes little-endian numbers, as used in frames, fields and most on-disk structures. */
 #ifndef STARDUST_LITTLE_H
 #define STARDUST_LITTLE_H
 

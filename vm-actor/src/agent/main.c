@@ -1,4 +1,4 @@
-/* How this program begins: as the first process, beside another one, or for a test. */
+/* The entry point. The agent runs as PID 1, beside another init, or in a test. */
 #define _GNU_SOURCE
 #include "archive.h"
 #include "behind.h"
@@ -150,7 +150,7 @@ int main(int count, char **arguments) {
         return serve_machine();
     }
     if (count != 1) {
-        fprintf(stderr, "usage: stardust-agent [--unix SOCKET [FOLDER]]   (without: at the devices of a virtual machine)\n");
+        fprintf(stderr, "usage: stardust-agent [--unix SOCKET [FOLDER]]   (default: listen on the VM's devices)\n");
         return 2;
     }
     cmdline_read(-1);

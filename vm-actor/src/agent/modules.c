@@ -77,7 +77,7 @@ static void read_rule(char *line) {
     while ((file = strtok_r(NULL, " \n", &rest)) != NULL) {
         struct module *module = find(file);
         if (module == NULL || rule->count == MAX_NEEDS) {
-            dprintf(2, "stardust-agent: the table of modules names %s, which is not there\n", file);
+            dprintf(2, "stardust-agent: the module table lists %s, which is missing\n", file);
         } else {
             rule->order[rule->count++] = (short)(module - modules);
         }

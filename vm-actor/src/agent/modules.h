@@ -1,4 +1,4 @@
-/* The kernel's modules that came with this agent, in /modules of the first root. */
+/* Loads the kernel modules that ship with the agent, from /modules in the initramfs. */
 #ifndef STARDUST_MODULES_H
 #define STARDUST_MODULES_H
 

@@ -34,7 +34,7 @@ void mounts_begin(void) {
 
 static void link_at(const char *target, const char *path) {
     if (symlink(target, path) < 0 && errno != EEXIST) {
-        dprintf(2, "stardust-agent: cannot make %s: %s\n", path, strerror(errno));
+        dprintf(2, "stardust-agent: cannot create %s: %s\n", path, strerror(errno));
     }
 }
 

@@ -1,4 +1,4 @@
-/* Filesystems that the kernel makes up, and the end of all the others. */
+/* Mounts the kernel's virtual file systems at boot, and unmounts the others at shutdown. */
 #ifndef STARDUST_MOUNTS_H
 #define STARDUST_MOUNTS_H
 

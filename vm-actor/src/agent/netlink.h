@@ -1,4 +1,4 @@
-/* What the kernel is told of interfaces, addresses and routes. All return false with errno. */
+/* Configures interfaces, addresses and routes through netlink. On failure, functions return false and set errno. */
 #ifndef STARDUST_NETLINK_H
 #define STARDUST_NETLINK_H
 

@@ -113,7 +113,7 @@ void network_apply(int interface, const struct address *address, const struct ad
     }
     if (!address_add(interface, address->address, address->prefix)
         || (address->gateway != 0 && !route_default(interface, address->gateway))) {
-        dprintf(2, "stardust-agent: cannot set the network up: %s\n", strerror(errno));
+        dprintf(2, "stardust-agent: cannot configure the network: %s\n", strerror(errno));
     }
     resolver_write(address);
 }
@@ -130,7 +130,7 @@ static void wait_for_lease(void) {
     }
     timer_stop(&limit);
     if (given_up) {
-        dprintf(2, "stardust-agent: no DHCP server has answered in %d s; it is asked on\n", DHCP_WAIT_MS / 1000);
+        dprintf(2, "stardust-agent: no DHCP server has answered in %d s; still trying\n", DHCP_WAIT_MS / 1000);
     }
 }
 
@@ -151,7 +151,7 @@ void network_begin(void) {
         dprintf(2, "stardust-agent: there is no interface for stardust.ip=%s\n", wanted);
     } else if (dhcp) {
         if (!dhcp_begin(interface)) {
-            dprintf(2, "stardust-agent: cannot ask for an address: %s\n", strerror(errno));
+            dprintf(2, "stardust-agent: cannot start the DHCP client: %s\n", strerror(errno));
         } else if (cmdline_word("stardust.lazy") == NULL) {
             wait_for_lease();
         }
@@ -177,11 +177,11 @@ static bool has_address(int interface, const uint8_t hardware[HARDWARE_ADDRESS_B
 static const char *readdress(int interface, const char *text) {
     struct address address;
     if (strcmp(text, "dhcp") == 0) {
-        return dhcp_begin_anew(interface) ? NULL : "cannot ask for an address";
+        return dhcp_begin_anew(interface) ? NULL : "cannot start the DHCP client";
     }
     if (!network_parse(text, &address)) {
         errno = EINVAL;
-        return "an address is dhcp or ADDRESS/PREFIX,GATEWAY,SERVER";
+        return "the address must be dhcp or ADDRESS/PREFIX,GATEWAY,SERVER";
     }
     network_apply(interface, &address, &given);
     given = address;
@@ -193,7 +193,7 @@ static char swap_arp_notify(char setting) {
     char before = '0';
     int fd = open("/proc/sys/net/ipv4/conf/all/arp_notify", O_RDWR | O_CLOEXEC);
     if (fd < 0 || pread(fd, &before, 1, 0) != 1 || pwrite(fd, &setting, 1, 0) != 1) {
-        dprintf(2, "stardust-agent: cannot announce a hardware address: %s\n", strerror(errno));
+        dprintf(2, "stardust-agent: cannot announce the MAC address: %s\n", strerror(errno));
     }
     if (fd >= 0) {
         close(fd);
@@ -229,10 +229,10 @@ static const char *change_macs(const struct frame *frame, change_mac *change, bo
         interface = interface_after(interface);
         if (interface == 0 || field.length != HARDWARE_ADDRESS_BYTES) {
             errno = interface == 0 ? ENODEV : EINVAL;
-            wrong = "no interface for a hardware address";
+            wrong = "there are more MAC addresses than interfaces";
         } else if (!has_address(interface, field.bytes)) {
             *renewed = true;
-            wrong = change(interface, field.bytes) ? NULL : "cannot change a hardware address";
+            wrong = change(interface, field.bytes) ? NULL : "cannot change a MAC address";
         }
     }
     return wrong;

@@ -1,4 +1,4 @@
-/* The machine's network, as the command line has it. */
+/* Configures the guest's network from the kernel command line. */
 #ifndef STARDUST_NETWORK_H
 #define STARDUST_NETWORK_H
 

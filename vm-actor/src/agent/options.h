@@ -1,4 +1,4 @@
-/* Options of mounts, as mount(8) has them. */
+/* Parses mount options in the syntax of mount(8). */
 #ifndef STARDUST_OPTIONS_H
 #define STARDUST_OPTIONS_H
 

@@ -1,4 +1,4 @@
-/* What is waited for: descriptors, and times. */
+/* The event loop: waits for file descriptors and timers. */
 #ifndef STARDUST_POLL_H
 #define STARDUST_POLL_H
 

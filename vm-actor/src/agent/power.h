@@ -1,4 +1,4 @@
-/* The machine's end. */
+/* Shuts the guest down or reboots it. */
 #ifndef STARDUST_POWER_H
 #define STARDUST_POWER_H
 

@@ -1,4 +1,4 @@
-/* What the host asks to be run, started: with pipes, or at a terminal of its own. */
+/* Starts processes for the host, with pipes or with their own terminal. */
 #define _GNU_SOURCE
 #include "process.h"
 
@@ -71,7 +71,7 @@ bool plan_read(const struct frame *frame, struct plan *plan) {
     plan->arguments = words_of(frame, T_ARGUMENT, &arguments);
     plan->variables = words_of(frame, T_VARIABLE, &variables);
     if (plan->arguments == NULL || plan->variables == NULL || arguments == 0) {
-        fail(frame->stream, EINVAL, "a command takes 1 to %d arguments and variables without zeros", MAX_WORDS);
+        fail(frame->stream, EINVAL, "a command must have 1 to %d arguments and variables, without NUL characters", MAX_WORDS);
         return false;
     }
     plan->folder = text_field(frame, T_FOLDER);
@@ -247,7 +247,7 @@ bool process_start(const struct plan *plan, uint32_t stream, struct process *pro
     struct ends ends;
     pid_t pid = -1;
     if (!ends_make(plan, &ends)) {
-        fail(stream, errno, "no descriptors for %s", plan->arguments[0]);
+        fail(stream, errno, "cannot create pipes or a terminal for %s", plan->arguments[0]);
     } else {
         struct trouble trouble = {0};
         pid = start(plan, &ends, &trouble);

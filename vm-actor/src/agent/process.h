@@ -1,4 +1,4 @@
-/* Processes that the host asks for: what they are to become, and their start. */
+/* Describes and starts the processes that the host requests. */
 #ifndef STARDUST_PROCESS_H
 #define STARDUST_PROCESS_H
 

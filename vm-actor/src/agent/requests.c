@@ -25,7 +25,7 @@ static void hello(const struct frame *frame) {
     struct field nonce;
     if (number_field(frame, T_VERSION, 0) != PROTOCOL_VERSION || !find_field(frame, T_NONCE, &nonce)
         || nonce.length != NONCE_BYTES) {
-        fail(frame->stream, EPROTO, "this agent speaks version %d of the protocol", PROTOCOL_VERSION);
+        fail(frame->stream, EPROTO, "this agent supports version %d of the protocol", PROTOCOL_VERSION);
         return;
     }
     /* Whoever spoke before is gone; one that was saved while it was frozen may not have seen that. */
@@ -45,7 +45,7 @@ static uint32_t number_of(const struct frame *frame) {
 
 static void data(struct stream *stream, const struct frame *frame) {
     if (frame->length > stream->may_take) {
-        fail(stream->number, EPROTO, "more came than was allowed");
+        fail(stream->number, EPROTO, "the host exceeded the flow control window");
         over = true;
         return;
     }
@@ -71,7 +71,7 @@ static void end(struct stream *stream) {
 
 static void credit(struct stream *stream, uint32_t bytes) {
     if (bytes > stream->window || stream->may_send + bytes > stream->window) {
-        fail(stream->number, EPROTO, "more was given back than had been sent");
+        fail(stream->number, EPROTO, "the host acknowledged more bytes than were sent");
         over = true;
         return;
     }

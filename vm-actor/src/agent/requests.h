@@ -1,4 +1,4 @@
-/* What the host asks for over a connection. */
+/* Dispatches the host's requests on a connection. */
 #ifndef STARDUST_REQUESTS_H
 #define STARDUST_REQUESTS_H
 

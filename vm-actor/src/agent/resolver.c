@@ -133,7 +133,7 @@ static void write_hosts(bool in_place) {
         good = good && append(text, sizeof text, "%s %s%s", address, name, mark);
     }
     if (!good || !append(text, sizeof text, "%s", given_hosts)) {
-        dprintf(2, "stardust-agent: %s is too long to be changed\n", hosts_path);
+        dprintf(2, "stardust-agent: %s is too large to update\n", hosts_path);
         return;
     }
     if (in_place) {

@@ -1,4 +1,4 @@
-/* The files by which programs find names: /etc/resolv.conf and /etc/hosts. */
+/* Writes the name resolution files /etc/resolv.conf and /etc/hosts. */
 #ifndef STARDUST_RESOLVER_H
 #define STARDUST_RESOLVER_H
 

@@ -1,4 +1,4 @@
-/* The last bytes that the workload wrote, each with whether it is of its output or its error output. */
+/* A ring buffer of the main command's recent output, which distinguishes standard output from standard error. */
 #ifndef STARDUST_RING_H
 #define STARDUST_RING_H
 

@@ -29,7 +29,7 @@ static bool wait_for(const char *which) {
     struct timespec step = {.tv_nsec = STEP_MS * 1000000L};
     while (!block_find(which, path, PATH_BYTES)) {
         if (now_ms() > end) {
-            dprintf(2, "stardust-agent: there is no root %s after %d s\n", which, WAIT_MS / 1000);
+            dprintf(2, "stardust-agent: the root device %s did not appear within %d s\n", which, WAIT_MS / 1000);
             return false;
         }
         nanosleep(&step, NULL);
@@ -44,7 +44,7 @@ bool root_mount(void) {
     const char *flags = cmdline_word("stardust.rootflags");
     char left[OPTIONS_BYTES];
     if (which == NULL) {
-        dprintf(2, "stardust-agent: the command line has no stardust.root=\n");
+        dprintf(2, "stardust-agent: the kernel command line has no stardust.root=\n");
         return false;
     }
     if (!wait_for(which)) {
@@ -52,7 +52,7 @@ bool root_mount(void) {
     }
     type = type != NULL ? type : block_type(path);
     if (type == NULL) {
-        dprintf(2, "stardust-agent: %s has no filesystem that is known here; say which by stardust.rootfstype=\n", path);
+        dprintf(2, "stardust-agent: %s has no recognized file system; specify its type with stardust.rootfstype=\n", path);
         return false;
     }
     modules_for_filesystem(type);
@@ -87,7 +87,7 @@ static void move(const char *folder) {
     snprintf(target, sizeof target, "%s%s", new_root, folder);
     mkdir(target, 0755);
     if (mount(folder, target, NULL, MS_MOVE, NULL) < 0) {
-        dprintf(2, "stardust-agent: the root has no folder %s: %s\n", folder, strerror(errno));
+        dprintf(2, "stardust-agent: the root file system has no directory %s: %s\n", folder, strerror(errno));
     }
 }
 

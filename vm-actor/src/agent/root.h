@@ -1,4 +1,4 @@
-/* The root that the command line names. */
+/* Mounts the root file system named on the kernel command line and switches to it. */
 #ifndef STARDUST_ROOT_H
 #define STARDUST_ROOT_H
 

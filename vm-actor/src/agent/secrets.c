@@ -76,7 +76,7 @@ const char *secrets_write(const struct frame *frame, const struct user *user) {
             name = text_of(&field);
             if (!is_file_name(name)) {
                 errno = EINVAL;
-                snprintf(wrong, sizeof wrong, "a secret's name is that of a file, without slashes");
+                snprintf(wrong, sizeof wrong, "a secret's name must be a file name without slashes");
             }
         } else if (field.tag == T_BYTES && name != NULL) {
             folder = folder < 0 ? open_folder() : folder;

@@ -1,4 +1,4 @@
-/* Secrets of the workload: files in memory that only it reads. */
+/* Stores the main command's secrets as in-memory files that only its user can read. */
 #ifndef STARDUST_SECRETS_H
 #define STARDUST_SECRETS_H
 

@@ -28,13 +28,13 @@ static const char *apply(uint16_t tag, const char *before, const char *text) {
         return "cannot add a name to /etc/hosts";
     }
     if (tag == T_SERVER && !resolver_use_server(text)) {
-        return "cannot use a name server";
+        return "cannot add a name server to /etc/resolv.conf";
     }
     if (tag == T_FOLDER && !folders_make(text)) {
-        return "cannot make the folder that the command starts in";
+        return "cannot create the command's working directory";
     }
     if (tag == T_TEXT && !mount_memory(before, text)) {
-        return "cannot mount memory";
+        return "cannot mount a tmpfs";
     }
     return NULL;
 }

@@ -1,4 +1,4 @@
-/* What the machine's workload finds, made before it starts. */
+/* Applies the guest settings before the main command starts. */
 #ifndef STARDUST_SETUP_H
 #define STARDUST_SETUP_H
 

@@ -1,4 +1,4 @@
-/* Streams: what the host has opened and what has not ended. */
+/* Tracks the streams that the host has open. */
 #include "agent.h"
 #include "little.h"
 #include "workload.h"
@@ -27,7 +27,7 @@ struct stream *stream_open(uint32_t number) {
             return &streams[i];
         }
     }
-    fail(number, 0, "%d streams are open, no more can be", MAX_STREAMS);
+    fail(number, 0, "the limit of %d open streams is reached", MAX_STREAMS);
     return NULL;
 }
 

@@ -1,4 +1,4 @@
-/* What the first bytes of a disk tell of the filesystem or the partitions on it. They may be anything. */
+/* Identifies the file system or partition table in a disk's first bytes, which are untrusted. */
 #ifndef STARDUST_SUPERBLOCK_H
 #define STARDUST_SUPERBLOCK_H
 

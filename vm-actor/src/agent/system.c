@@ -1,4 +1,4 @@
-/* The machine as a whole: what it uses, its clock, its filesystems, its end. */
+/* Guest-wide operations: metrics, clock, file system freeze and shutdown. */
 #define _GNU_SOURCE
 #include "agent.h"
 #include "filesystems.h"
@@ -181,7 +181,7 @@ void call(const struct frame *frame) {
         if (hold_begin()) {
             done(frame->stream);
         } else {
-            fail(frame->stream, errno, "cannot have the programs wait");
+            fail(frame->stream, errno, "cannot suspend the guest's processes");
         }
         break;
     case OP_RELEASE:
@@ -202,7 +202,7 @@ void call(const struct frame *frame) {
         if (filesystems_thaw()) {
             done(frame->stream);
         } else {
-            fail(frame->stream, ETIMEDOUT, "nothing was frozen any more: it took too long");
+            fail(frame->stream, ETIMEDOUT, "the file systems had already thawed, because the freeze timed out");
         }
         break;
     case OP_NEW_IDENTITY:
@@ -230,6 +230,6 @@ void call(const struct frame *frame) {
         done(frame->stream);
         break;
     default:
-        fail(frame->stream, ENOSYS, "this agent does not know that operation");
+        fail(frame->stream, ENOSYS, "this guest agent does not support that operation");
     }
 }

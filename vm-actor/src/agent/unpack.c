@@ -223,7 +223,7 @@ static bool folder(const char *path, const struct frame *entry) {
             }
             errno = ENOTDIR;
         }
-        return failed("make a folder of", path);
+        return failed("create the directory", path);
     }
     if (made_count == 0 || strcmp(made[made_count - 1], path) != 0) {
         return true;
@@ -253,7 +253,7 @@ static bool name(const char *path, const struct frame *entry, bool symbolic) {
     }
     free(to);
     if (made_it < 0) {
-        return failed("make a link of", path);
+        return failed("create the link", path);
     }
     struct timespec times[2];
     times_of(entry, times);
@@ -268,7 +268,7 @@ static bool entry_begin(const struct frame *entry) {
     errno = EINVAL;
     bool done = false;
     if (path == NULL || path[0] != '/' || strlen(path) >= PATH_MAX) {
-        failed("write", path == NULL ? "what has no name" : path);
+        failed("write", path == NULL ? "an unnamed entry" : path);
     } else if (S_ISDIR(mode)) {
         done = folder(path, entry);
     } else if (S_ISLNK(mode) || find_field(entry, T_SAME, &same)) {

@@ -1,4 +1,4 @@
-/* Users of the guest, from its own files: a static program has no name service. */
+/* Looks up users in the guest's own files, because a static program cannot use NSS. */
 #ifndef STARDUST_USERS_H
 #define STARDUST_USERS_H
 

@@ -131,12 +131,12 @@ static void give_owner(const char *path, const struct stat *covered) {
 /* As mount_disk. A folder of the host belongs to whom it does there. */
 static const char *mount_folder(const char *tag, const char *path, bool read_only) {
     if (!folders_make(path)) {
-        return "the folder cannot be made";
+        return "cannot create the mount point";
     }
     if (mount(tag, path, folder_type, MS_NODEV | (read_only ? MS_RDONLY : 0), NULL) == 0) {
         return NULL;
     }
-    return errno == ENODEV ? "this guest's kernel has no virtiofs" : "this machine does not serve it";
+    return errno == ENODEV ? "this guest's kernel has no virtiofs" : "the VM has no such virtio-fs device";
 }
 
 /* What went wrong, with errno; NULL when it is mounted. */
@@ -145,13 +145,13 @@ static const char *mount_disk(const char *serial, const char *path, bool read_on
     struct stat covered;
     if (!await_disk(serial, disk)) {
         errno = ENODEV;
-        return "this machine has no such disk";
+        return "the VM has no such disk";
     }
     if (!folders_make(path) || stat(path, &covered) < 0) {
-        return "the folder cannot be made";
+        return "cannot create the mount point";
     }
     if (mount(disk, path, disk_type, MS_NODEV | (read_only ? MS_RDONLY : 0), NULL) < 0) {
-        return read_only && errno == EROFS ? "it was not unmounted when it was last written to: start a VM that may write to it"
+        return read_only && errno == EROFS ? "the volume was not cleanly unmounted: mount it read-write once to recover it"
                                            : "the disk cannot be mounted";
     }
     if (!read_only) {
@@ -181,11 +181,11 @@ void volume_mount(const struct frame *frame) {
     bool read_only = number_field(frame, T_CODE, 0) != 0;
     struct volume *known = is_serial(serial) ? find(serial) : NULL;
     if (!is_serial(serial) || !is_place(path)) {
-        fail(frame->stream, EINVAL, "a volume has the serial number of a disk or the tag of a folder, and a folder of its own");
+        fail(frame->stream, EINVAL, "a mount request needs a disk serial number or a virtio-fs tag, and a valid mount point");
     } else if (known != NULL && strcmp(known->path, path) == 0) {
         done(frame->stream);
     } else if (known != NULL || count == MAX_VOLUMES) {
-        fail(frame->stream, EBUSY, "that disk is mounted already, or too many are");
+        fail(frame->stream, EBUSY, "the disk is already mounted, or too many volumes are mounted");
     } else {
         const char *wrong = (tag != NULL ? mount_folder : mount_disk)(serial, path, read_only);
         if (wrong != NULL) {

@@ -1,4 +1,4 @@
-/* Disks that outlive this machine, mounted where its workload finds them. */
+/* Mounts volumes and host directories in the guest. */
 #ifndef STARDUST_VOLUMES_H
 #define STARDUST_VOLUMES_H
 

@@ -43,7 +43,7 @@ static struct attach *attach_at(size_t index) {
 
 void workload_start(const struct frame *frame) {
     if (state != NONE) {
-        fail(frame->stream, EBUSY, "this machine had its workload already: it takes one a boot");
+        fail(frame->stream, EBUSY, "the main command has already been started since the guest booted");
         return;
     }
     identity_await_keys(); /* The workload may be sshd, which exits if it finds no host keys. */
@@ -82,7 +82,7 @@ void workload_status(const struct frame *frame) {
 
 void attach_open(const struct frame *frame) {
     if (state == NONE) {
-        fail(frame->stream, ESRCH, "nothing can be attached to: no workload was started");
+        fail(frame->stream, ESRCH, "cannot attach: the main command has not been started");
         return;
     }
     struct stream *stream = stream_open(frame->stream);

@@ -1,4 +1,4 @@
-/* The command that the machine is there for: started once, and attached to as often as one likes. */
+/* Runs the guest's main command. It starts once per boot, and any number of clients can attach to it. */
 #ifndef STARDUST_WORKLOAD_H
 #define STARDUST_WORKLOAD_H
 

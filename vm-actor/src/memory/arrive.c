@@ -1,5 +1,8 @@
-/* userfaultfd(2) only makes threads wait here. No page is copied: a piece that has come is mapped from the file over what was waited at,
-   so VMs share it like any base. In C, since a Java thread that waits for a page keeps all others of its JVM from the next safepoint. */
+/*
+ * userfaultfd(2) only blocks threads here; no page is copied. A piece that has been fetched is mapped from the base file over the
+ * faulting range, so VMs share it like any base. This is C because a Java thread that waits for a page would block its JVM's next
+ * safepoint.
+ */
 #define _GNU_SOURCE
 #include "arrive.h"
 

@@ -1,4 +1,4 @@
-/* RAM that is used while the file of its base is still being filled; the files are in docs/internals/formats-chunk.md. */
+/* Lazy loading of guest RAM: a VM runs while its base file is still being fetched. See docs/internals/formats-chunk.md. */
 #pragma once
 #include <stddef.h>
 

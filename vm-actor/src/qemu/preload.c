@@ -1,17 +1,20 @@
-/* Preloaded into QEMU, to keep it from what it would do without being asked:
-
-   - The RAM of a clone is a private mapping of its base. QEMU opens that file to be written, though it only reads it, and what runs
-     QEMU may not: the file named by STARDUST_BASE is opened to be read. QEMU is told that this memory is shared, so that it leaves it
-     out of the state that it tells, and shares it with nobody. With STARDUST_HERE and STARDUST_WANTED the base is still arriving.
-   - To free a ballooned page, QEMU punches a hole in the RAM's file and gives up if that fails. A clone's base must not change, so the
-     hole is skipped and only the clone's private copy of the page is dropped.
-   - A guest on a network that QEMU makes up reaches the host's loopback by the gateway's address. It must not: there is the node.
-     No connection and no packet goes there, but for questions to a name server.
-   - It keeps its log of written pages to itself. So its worker gets a userfaultfd of it, for a log of the kernel's (WriteWatch).
-   - Kernel and initrd stay mapped for a reset that never comes: their pages are let go of when the guest has them. The host's
-     cache keeps them for the next VM, or not. Should QEMU look again, it reads the files again.
-
-   This holds for a QEMU that does what it was written for; one that a guest has taken over is held by Landlock. */
+/*
+ * An LD_PRELOAD library that changes QEMU's behaviour in these ways:
+ *
+ * - A clone's RAM is a private mapping of its base. QEMU opens that file for writing, which the sandbox forbids, so the file named
+ *   by STARDUST_BASE is opened read-only. QEMU believes that the memory is shared and therefore leaves it out of the saved state.
+ *   With STARDUST_HERE and STARDUST_WANTED, the base is loaded lazily.
+ * - To free a ballooned page, QEMU punches a hole in the RAM's file and gives up if that fails. A clone's base must not change, so
+ *   the hole is skipped and only the clone's private copy of the page is dropped.
+ * - QEMU's user network lets a guest reach the host's loopback address, where the node listens, through the gateway address. All
+ *   such connections and packets are blocked, except DNS queries.
+ * - QEMU does not expose its dirty page log. The library sends the worker a userfaultfd, so that the kernel can track writes
+ *   (WriteWatch).
+ * - QEMU keeps the kernel and initrd mapped for a reset that never happens. Their pages are released once the guest has loaded them.
+ *   They may stay in the host's page cache, and QEMU reads the files again if it needs them.
+ *
+ * This relies on QEMU behaving as written. Landlock confines a QEMU that a guest has compromised.
+ */
 #define _GNU_SOURCE
 #undef _FILE_OFFSET_BITS
 #include "../memory/arrive.h"

@@ -1,4 +1,4 @@
-/* What the agent makes of packets and disks: a file a line on standard input, one line of what was read on standard output. */
+/* Test driver for the agent's packet and disk parsers. It reads one file name per line and prints one result line for each. */
 #include "dhcp_packet.h"
 #include "superblock.h"
 

@@ -94,7 +94,8 @@ final class AgentFields {
     byte[] payload() {
         if (out.size() > AgentFrame.MAX_PAYLOAD_BYTES) {
             throw new IllegalArgumentException(
-                    "the arguments, environment variables and names together are longer than " + AgentFrame.MAX_PAYLOAD_BYTES + " bytes");
+                    "the arguments, environment variables and names together are longer than "
+                            + AgentFrame.MAX_PAYLOAD_BYTES + " bytes");
         }
         return out.toByteArray();
     }

@@ -107,7 +107,8 @@ public final class Execution implements AgentConnection.Stream {
     /** Sends a signal to the command and its children. */
     public void signal(int number) {
         if (number < 1 || number > ExitStatus.MAX_SIGNAL) {
-            throw new IllegalArgumentException("a signal must be from 1 to " + ExitStatus.MAX_SIGNAL + ", not " + number);
+            throw new IllegalArgumentException(
+                    "a signal must be from 1 to " + ExitStatus.MAX_SIGNAL + ", not " + number);
         }
         connection.send(AgentFrame.SIGNAL, stream(), AgentFrame.number(number));
     }
@@ -122,7 +123,8 @@ public final class Execution implements AgentConnection.Stream {
         int number;
         synchronized (this) {
             if (bytes < 0 || bytes > notConsumed) {
-                throw new IllegalArgumentException("cannot acknowledge " + bytes + " bytes: " + notConsumed + " are outstanding");
+                throw new IllegalArgumentException(
+                        "cannot acknowledge " + bytes + " bytes: " + notConsumed + " are outstanding");
             }
             notConsumed -= bytes;
             number = stream;

@@ -102,7 +102,8 @@ final class FileUpload implements AgentConnection.Stream {
     private void send(long offset) {
         try (NativeFile file = NativeFile.openRead(source)) {
             if (offset > size()) {
-                throw new IOException("cannot resume the upload: the guest has " + offset + " bytes of " + source + ", which has only " + size());
+                throw new IOException("cannot resume the upload: the guest has " + offset + " bytes of " + source
+                        + ", which has only " + size());
             }
             send(file, offset);
             connection.send(AgentFrame.END, stream(), new byte[0]);

@@ -185,7 +185,9 @@ public final class BundleContents implements ChunkSource {
             return needed;
         } catch (ChunkMissingException e) {
             throw new BundleException(
-                    file + " is incomplete: part of its VM is missing. Create the bundle again with 'stardust pack' (" + e.getMessage() + ")", e);
+                    file + " is incomplete: part of its VM is missing. Create the bundle again with 'stardust pack' ("
+                            + e.getMessage() + ")",
+                    e);
         }
     }
 }

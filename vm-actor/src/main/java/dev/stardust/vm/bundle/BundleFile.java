@@ -34,7 +34,8 @@ public final class BundleFile implements AutoCloseable {
         this.in = in;
         long size = in.size();
         if (size < BundleFormat.HEADER_BYTES + BundleFormat.FOOTER_BYTES) {
-            throw new BundleException(in + " is not a bundle created by 'stardust pack': it has only " + size + " bytes");
+            throw new BundleException(
+                    in + " is not a bundle created by 'stardust pack': it has only " + size + " bytes");
         }
         byte[] begin = read(0, BundleFormat.HEADER_BYTES);
         header = Header.read(begin, in);
@@ -46,7 +47,8 @@ public final class BundleFile implements AutoCloseable {
         long most = Math.max(LEAST_MEMORY, Runtime.getRuntime().maxMemory() / MEMORY_PART);
         if (footer.contentsBytes() > most) {
             throw new BundleException(
-                    in + " has an index of " + footer.contentsBytes() + " bytes, but this process can load at most " + most + ": pack the VM without its memory, or remove unneeded data from its disks");
+                    in + " has an index of " + footer.contentsBytes() + " bytes, but this process can load at most "
+                            + most + ": pack the VM without its memory, or remove unneeded data from its disks");
         }
         contentsAt = size - BundleFormat.FOOTER_BYTES - footer.contentsBytes();
         contents = read(contentsAt, (int) footer.contentsBytes());
@@ -54,7 +56,8 @@ public final class BundleFile implements AutoCloseable {
             throw BundleFormat.damaged(in, "the index");
         }
         if (isSigned() && !Signer.signed(footer.signer(), footer.root(), footer.signature())) {
-            throw new BundleException("the signature of " + in + " is invalid: it was not made by the key " + signer() + " that the bundle names. The file may be forged; get a new copy from its author");
+            throw new BundleException("the signature of " + in + " is invalid: it was not made by the key " + signer()
+                    + " that the bundle names. The file may be forged; get a new copy from its author");
         }
     }
 
@@ -98,7 +101,8 @@ public final class BundleFile implements AutoCloseable {
     /** Opens a local bundle. */
     public static BundleFile open(Path path) throws IOException {
         if (!Files.isRegularFile(path)) {
-            throw new BundleException(path + " does not exist or is not a regular file: specify a bundle created by 'stardust pack'");
+            throw new BundleException(
+                    path + " does not exist or is not a regular file: specify a bundle created by 'stardust pack'");
         }
         FileChannel in = FileChannel.open(path);
         try {

@@ -55,7 +55,8 @@ final class BundleFormat {
 
         static Header read(byte[] bytes, Object file) throws IOException {
             if (!Arrays.equals(bytes, 0, BEGIN.length, BEGIN, 0, BEGIN.length)) {
-                throw new BundleException(file + " is not a bundle created by 'stardust pack': specify a .smolmachine file");
+                throw new BundleException(
+                        file + " is not a bundle created by 'stardust pack': specify a .smolmachine file");
             }
             ByteBuffer in = little(bytes);
             if (in.getInt(HEADER_CRC_AT) != crc(bytes, HEADER_CRC_AT)) {
@@ -109,7 +110,8 @@ final class BundleFormat {
     }
 
     static BundleException damaged(Object file, String what) {
-        return new BundleException(what + " in " + file + " is damaged: copy the file again, or create it again with 'stardust pack'");
+        return new BundleException(
+                what + " in " + file + " is damaged: copy the file again, or create it again with 'stardust pack'");
     }
 
     private static ByteBuffer little(byte[] bytes) {

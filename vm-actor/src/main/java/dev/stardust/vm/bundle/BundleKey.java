@@ -48,7 +48,9 @@ public final class BundleKey {
 
     static BundleKey of(char[] password, Header header, Object file) throws BundleException {
         if (header.rounds() < 1 || header.rounds() > MOST_ROUNDS) {
-            throw new BundleException(file + " specifies " + header.rounds() + " rounds of password hashing, but only 1 to " + MOST_ROUNDS + " are allowed: create it again with 'stardust pack'");
+            throw new BundleException(
+                    file + " specifies " + header.rounds() + " rounds of password hashing, but only 1 to " + MOST_ROUNDS
+                            + " are allowed: create it again with 'stardust pack'");
         }
         PBEKeySpec spec = new PBEKeySpec(password, header.salt(), header.rounds(), 8 * KEY_BYTES);
         try {

@@ -31,7 +31,8 @@ public final class ChunkBatch {
     /** Parses a request. */
     public static List<ChunkId> asked(byte[] ids) throws BundleException {
         if (ids.length == 0 || ids.length % ChunkId.BYTES != 0 || ids.length > MOST * ChunkId.BYTES) {
-            throw new BundleException("a request must contain 1 to " + MOST + " chunk ids of 32 bytes each, but it has " + ids.length + " bytes");
+            throw new BundleException("a request must contain 1 to " + MOST + " chunk ids of 32 bytes each, but it has "
+                    + ids.length + " bytes");
         }
         List<ChunkId> all = new ArrayList<>();
         for (int at = 0; at < ids.length; at += ChunkId.BYTES) {

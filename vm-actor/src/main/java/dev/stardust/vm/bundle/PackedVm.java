@@ -104,7 +104,9 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
         for (String file : saved.boot().files()) {
             if (StoredBootFile.named(file).isEmpty()) {
                 throw new ClusterException(
-                        ErrorCode.REFUSED, "VM " + saved.name() + " boots from a file on its host (" + file + "), which a bundle cannot refer to");
+                        ErrorCode.REFUSED,
+                        "VM " + saved.name() + " boots from a file on its host (" + file
+                                + "), which a bundle cannot refer to");
             }
         }
         saved.withFolders(List.of()).requireSavable();
@@ -112,7 +114,9 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
             if (volume.readOnly()) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "cannot pack VM " + saved.name() + ": it mounts the volume " + volume.name() + " read-only, and a bundle can include only writable volumes. Mount a writable copy instead;" + " see 'stardust volume clone --help'");
+                        "cannot pack VM " + saved.name() + ": it mounts the volume " + volume.name()
+                                + " read-only, and a bundle can include only writable volumes. Mount a writable copy instead;"
+                                + " see 'stardust volume clone --help'");
             }
         }
         return new PackedVm(made, travelling(saved, disksAlone || saved.memory() == null), Wants.of(saved));
@@ -208,7 +212,11 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
             return new PackedVm(known.made(), known.vm(), said.wants());
         } catch (ClusterException | IllegalArgumentException | NullPointerException e) {
             throw new BundleException(
-                    "the VM description in " + file + " is invalid and was not written by 'stardust pack': ask the bundle's author for a new file" + (e instanceof ClusterException ? " (" + e.getMessage().replaceAll("\\p{Cntrl}", "?") + ")" : ""),
+                    "the VM description in " + file
+                            + " is invalid and was not written by 'stardust pack': ask the bundle's author for a new file"
+                            + (e instanceof ClusterException
+                                    ? " (" + e.getMessage().replaceAll("\\p{Cntrl}", "?") + ")"
+                                    : ""),
                     e);
         }
     }

@@ -53,7 +53,8 @@ public record Signer(String key, String name) {
         Matcher parts = LINE.matcher(line.strip());
         if (!parts.matches()) {
             throw new BundleException(
-                    file + " has an invalid line: expected 'stardust-public-key KEY NAME', as in the .pub file that" + " 'stardust bundle keygen' writes");
+                    file + " has an invalid line: expected 'stardust-public-key KEY NAME', as in the .pub file that"
+                            + " 'stardust bundle keygen' writes");
         }
         return new Signer(parts.group(1), parts.group(2));
     }

@@ -62,7 +62,8 @@ public final class SigningKey {
 
     private void write(Path file) throws IOException {
         Files.createFile(file, OwnerOnly.file());
-        String text = "# Private key for signing bundles as " + signer.name() + ". Keep this file secret.\n" + PRIVATE + Base64.getEncoder().encodeToString(key.getEncoded()) + "\n" + signer.line() + "\n";
+        String text = "# Private key for signing bundles as " + signer.name() + ". Keep this file secret.\n" + PRIVATE
+                + Base64.getEncoder().encodeToString(key.getEncoded()) + "\n" + signer.line() + "\n";
         Files.write(file, text.getBytes(StandardCharsets.US_ASCII));
     }
 
@@ -77,11 +78,13 @@ public final class SigningKey {
                 .toList();
         if (lines.size() != 2 || !lines.get(0).startsWith(PRIVATE)) {
             throw new BundleException(
-                    file + " does not contain a private signing key: specify the key file that 'stardust bundle" + " keygen' wrote, not the .pub file");
+                    file + " does not contain a private signing key: specify the key file that 'stardust bundle"
+                            + " keygen' wrote, not the .pub file");
         }
         if (Files.getPosixFilePermissions(file).stream()
                 .anyMatch(allowed -> !allowed.name().startsWith("OWNER"))) {
-            throw new BundleException("the private key " + file + " is accessible to other users: run chmod 600 " + file);
+            throw new BundleException(
+                    "the private key " + file + " is accessible to other users: run chmod 600 " + file);
         }
         try {
             byte[] encoded = Base64.getDecoder()
@@ -90,11 +93,15 @@ public final class SigningKey {
                     KeyFactory.getInstance(Signer.ALGORITHM).generatePrivate(new PKCS8EncodedKeySpec(encoded)),
                     Signer.of(lines.get(1), file));
             if (!Signer.signed(read.signer.keyBytes(), ChunkId.ZERO, read.sign(ChunkId.ZERO))) {
-                throw new BundleException("the private and public keys in " + file + " do not match: restore the file from a backup");
+                throw new BundleException(
+                        "the private and public keys in " + file + " do not match: restore the file from a backup");
             }
             return read;
         } catch (GeneralSecurityException | IllegalArgumentException e) {
-            throw new BundleException("the key in " + file + " is damaged: restore it from a backup, or create a new one with 'stardust bundle keygen'", e);
+            throw new BundleException(
+                    "the key in " + file
+                            + " is damaged: restore it from a backup, or create a new one with 'stardust bundle keygen'",
+                    e);
         }
     }
 

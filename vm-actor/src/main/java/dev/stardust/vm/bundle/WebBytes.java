@@ -59,7 +59,8 @@ final class WebBytes implements BundleBytes {
         try {
             URI address = new URI(typed);
             if (address.getHost() == null || address.getUserInfo() != null || address.getPort() > MOST_PORT) {
-                throw new URISyntaxException(typed, "it needs a host and a valid port, and must not contain credentials");
+                throw new URISyntaxException(
+                        typed, "it needs a host and a valid port, and must not contain credentials");
             }
             return new URI(address.toASCIIString());
         } catch (URISyntaxException e) {
@@ -173,8 +174,8 @@ final class WebBytes implements BundleBytes {
         long length =
                 range.matches() && Long.parseLong(range.group(1)) == at ? Long.parseLong(range.group(2)) - at + 1 : 0;
         if (length < 1 || length > most) {
-            throw new BundleException(
-                    "the server of " + this + " returned the wrong byte range: download the file and use the local copy");
+            throw new BundleException("the server of " + this
+                    + " returned the wrong byte range: download the file and use the local copy");
         }
         long total = Long.parseLong(range.group(3));
         if (size >= 0 && total != size) {
@@ -189,7 +190,8 @@ final class WebBytes implements BundleBytes {
                     throw new EOFException("the response was truncated");
                 }
                 if (System.nanoTime() - beganNs > LONGEST_READ_NS) {
-                    throw new BundleException("the server of " + this + " is too slow: download the file and use the local copy");
+                    throw new BundleException(
+                            "the server of " + this + " is too slow: download the file and use the local copy");
                 }
                 done += n;
             }
@@ -202,7 +204,8 @@ final class WebBytes implements BundleBytes {
             throw new IOException("the server returned HTTP " + status);
         }
         if (status == HttpURLConnection.HTTP_OK) {
-            throw new BundleException("the server of " + this + " does not support range requests: download the file and use the local copy");
+            throw new BundleException("the server of " + this
+                    + " does not support range requests: download the file and use the local copy");
         }
         if (status != HttpURLConnection.HTTP_PARTIAL) {
             throw new BundleException("the server of " + this + " returned HTTP " + status + ": check the URL");

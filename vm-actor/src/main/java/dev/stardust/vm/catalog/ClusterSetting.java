@@ -41,7 +41,8 @@ public enum ClusterSetting {
                 .findFirst()
                 .orElseThrow(() -> new ClusterException(
                         ErrorCode.USAGE,
-                        "unknown setting '" + name + "'; valid settings are " + Stream.of(values()).map(ClusterSetting::label).collect(Collectors.joining(", "))));
+                        "unknown setting '" + name + "'; valid settings are "
+                                + Stream.of(values()).map(ClusterSetting::label).collect(Collectors.joining(", "))));
     }
 
     /** The name that users see. */

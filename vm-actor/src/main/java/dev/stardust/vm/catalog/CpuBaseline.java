@@ -39,6 +39,7 @@ public final class CpuBaseline {
                 .toList();
         return lacking.isEmpty()
                 ? Optional.empty()
-                : Optional.of("CPU level " + level + " is not supported on " + String.join(", ", lacking) + ": VMs with this level will not be placed there. Set a lower level to use all hosts");
+                : Optional.of("CPU level " + level + " is not supported on " + String.join(", ", lacking)
+                        + ": VMs with this level will not be placed there. Set a lower level to use all hosts");
     }
 }

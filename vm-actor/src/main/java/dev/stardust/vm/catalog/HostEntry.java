@@ -125,7 +125,8 @@ public record HostEntry(
     public Optional<String> unfitFor(ResolvedSpec spec) {
         String cpu = spec.cpus().template().label();
         return lacks(runs(spec), cpu)
-                ? Optional.of("lacks the CPU level " + cpu + " on " + runs(spec).label() + ": lower the VM's 'cpu' or the cluster setting cpu-baseline")
+                ? Optional.of("lacks the CPU level " + cpu + " on " + runs(spec).label()
+                        + ": lower the VM's 'cpu' or the cluster setting cpu-baseline")
                 : Optional.empty();
     }
 }

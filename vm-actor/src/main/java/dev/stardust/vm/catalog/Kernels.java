@@ -32,7 +32,17 @@ public record Kernels(Map<String, KernelEntry> byName, String standard) {
         if (found == null) {
             throw new ClusterException(
                     ErrorCode.NOT_FOUND,
-                    "VM " + vm + " needs " + (wanted == null ? "a kernel, but no default kernel is set" : "the kernel '" + wanted + "', which does not exist") + "; " + (byName.isEmpty() ? "no kernel has been imported yet: see 'stardust kernel import --help'" : "available: " + String.join(", ", new TreeSet<>(byName.keySet())) + (wanted == null ? ". Choose one with 'stardust kernel set-default NAME'" : "")));
+                    "VM " + vm + " needs "
+                            + (wanted == null
+                                    ? "a kernel, but no default kernel is set"
+                                    : "the kernel '" + wanted + "', which does not exist")
+                            + "; "
+                            + (byName.isEmpty()
+                                    ? "no kernel has been imported yet: see 'stardust kernel import --help'"
+                                    : "available: " + String.join(", ", new TreeSet<>(byName.keySet()))
+                                            + (wanted == null
+                                                    ? ". Choose one with 'stardust kernel set-default NAME'"
+                                                    : "")));
         }
         return found;
     }

@@ -111,7 +111,8 @@ public final class Picture {
             if (bad.getKey().startsWith(kind.key(""))) {
                 throw new ClusterException(
                         ErrorCode.INTERNAL,
-                        "this node cannot parse the cluster state entry " + bad.getKey() + "; if a newer version wrote it, upgrade this node: " + bad.getValue());
+                        "this node cannot parse the cluster state entry " + bad.getKey()
+                                + "; if a newer version wrote it, upgrade this node: " + bad.getValue());
             }
         }
         return (Map<String, T>) table(kind);
@@ -131,7 +132,8 @@ public final class Picture {
     public ClusterException missing(Kind<?> kind, String what, String name) {
         return new ClusterException(
                 ErrorCode.NOT_FOUND,
-                "there is no " + what + " " + name + ": list them with 'stardust " + what + " ls'" + EditDistance.hint(name, all(kind).keySet()));
+                "there is no " + what + " " + name + ": list them with 'stardust " + what + " ls'"
+                        + EditDistance.hint(name, all(kind).keySet()));
     }
 
     /**
@@ -233,7 +235,8 @@ public final class Picture {
             if (!hasLevel(host, level)) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "host " + hostName(host) + " runs an older Stardust version that does not support this operation: upgrade it first");
+                        "host " + hostName(host)
+                                + " runs an older Stardust version that does not support this operation: upgrade it first");
             }
         }
     }
@@ -259,7 +262,8 @@ public final class Picture {
             case STOPPED ->
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "cannot reach VM " + vm + ": the node on its host " + hostName(host) + " was stopped. Start that node again");
+                        "cannot reach VM " + vm + ": the node on its host " + hostName(host)
+                                + " was stopped. Start that node again");
             case DEAD ->
                 throw new ClusterException(
                         ErrorCode.REFUSED, "VM " + vm + " is lost: its host " + hostName(host) + " is dead");
@@ -275,7 +279,12 @@ public final class Picture {
                 .findFirst()
                 .orElseThrow(() -> new ClusterException(
                         ErrorCode.NOT_FOUND,
-                        "no host " + nameOrId + ": list the hosts with 'stardust node ls'" + EditDistance.hint(nameOrId, hosts().values().stream().map(HostEntry::name).toList())));
+                        "no host " + nameOrId + ": list the hosts with 'stardust node ls'"
+                                + EditDistance.hint(
+                                        nameOrId,
+                                        hosts().values().stream()
+                                                .map(HostEntry::name)
+                                                .toList())));
     }
 
     /** Returns a host's name, or its id if the host is unknown. */
@@ -363,7 +372,11 @@ public final class Picture {
             if (volume.readOnly() || usersOf(volume.name()).size() > 1) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "cannot move VM " + vm + ": its volume " + volume.name() + " is " + (volume.readOnly() ? "read-only" : "shared by " + String.join(", ", usersOf(volume.name()))) + ". A volume can move only with a VM that is its only user and mounts it read-write");
+                        "cannot move VM " + vm + ": its volume " + volume.name() + " is "
+                                + (volume.readOnly()
+                                        ? "read-only"
+                                        : "shared by " + String.join(", ", usersOf(volume.name())))
+                                + ". A volume can move only with a VM that is its only user and mounts it read-write");
             }
         }
     }

@@ -58,7 +58,8 @@ public record ReplicaEntry(String holder, String base, String head, String since
         if (!picture.isAt(vm, place.host(), place.epoch())) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "VM " + vm + " now belongs to another host, so this host may no longer write to its volume " + volume);
+                    "VM " + vm + " now belongs to another host, so this host may no longer write to its volume "
+                            + volume);
         }
         ReplicaEntry entry = next.apply(picture.find(Kind.REPLICAS, volume).orElse(null));
         return new Change<>(

@@ -78,7 +78,9 @@ public record Revision(
     public String text() {
         if (packed == null) {
             throw new ClusterException(
-                    ErrorCode.REFUSED, file + " was too large to store in the cluster state: deploy your own copy of the file with" + " 'stardust deploy'");
+                    ErrorCode.REFUSED,
+                    file + " was too large to store in the cluster state: deploy your own copy of the file with"
+                            + " 'stardust deploy'");
         }
         try (InputStream in = new GZIPInputStream(new ByteArrayInputStream(packed))) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);

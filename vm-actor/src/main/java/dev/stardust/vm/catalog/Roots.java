@@ -73,14 +73,16 @@ public final class Roots {
         String key = entry.key();
         try {
             if (mayNameChunks(key)) {
-                Kind<?> kind =
-                        Kind.of(key).orElseThrow(() -> new IllegalArgumentException("this Stardust version does not recognize the key"));
+                Kind<?> kind = Kind.of(key)
+                        .orElseThrow(
+                                () -> new IllegalArgumentException("this Stardust version does not recognize the key"));
                 add(kind.read(entry.value()), kind, key);
             }
         } catch (IllegalArgumentException e) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "garbage collection freed nothing, because the cluster state entry " + key + " may reference chunks: " + e.getMessage());
+                    "garbage collection freed nothing, because the cluster state entry " + key
+                            + " may reference chunks: " + e.getMessage());
         }
     }
 
@@ -200,7 +202,8 @@ public final class Roots {
             }
         } catch (IOException e) {
             throw new IOException(
-                    "garbage collection freed nothing, because it cannot list the chunks of " + who + "; if its data is lost, remove it: " + e.getMessage(),
+                    "garbage collection freed nothing, because it cannot list the chunks of " + who
+                            + "; if its data is lost, remove it: " + e.getMessage(),
                     e);
         }
     }

@@ -15,7 +15,8 @@ final class SaveRestrictions {
         if (vm.boot().protocol() == BootSpec.Protocol.BIOS) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot save or move VM " + vm.name() + ": it was booted through a BIOS. Boot its CD without 'boot: bios' (--iso-boot=fast) instead");
+                    "cannot save or move VM " + vm.name()
+                            + ": it was booted through a BIOS. Boot its CD without 'boot: bios' (--iso-boot=fast) instead");
         }
         requireNoFolders(vm);
     }
@@ -25,7 +26,10 @@ final class SaveRestrictions {
         if (!vm.extras().folders().isEmpty()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "VM " + vm.name() + " mounts a host directory (" + vm.extras().folders().get(0).folder() + "), so it cannot be moved or saved as a base or snapshot, and it must be stopped before it" + " is packed");
+                    "VM " + vm.name() + " mounts a host directory ("
+                            + vm.extras().folders().get(0).folder()
+                            + "), so it cannot be moved or saved as a base or snapshot, and it must be stopped before it"
+                            + " is packed");
         }
     }
 
@@ -36,7 +40,8 @@ final class SaveRestrictions {
             String names = vm.extras().volumes().stream().map(VolumeMount::name).collect(Collectors.joining(", "));
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "VM " + vm.name() + " has volumes (" + names + "), which a base cannot include: use 'stardust snapshot create' instead");
+                    "VM " + vm.name() + " has volumes (" + names
+                            + "), which a base cannot include: use 'stardust snapshot create' instead");
         }
     }
 }

@@ -145,7 +145,9 @@ public record SnapshotEntry(
         if (part != null) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "snapshot " + snapshot + " is of type " + part.type() + " and has no disks, so it can be used only with VM " + spec.name() + ": create a snapshot without --type");
+                    "snapshot " + snapshot + " is of type " + part.type()
+                            + " and has no disks, so it can be used only with VM " + spec.name()
+                            + ": create a snapshot without --type");
         }
         return spec;
     }
@@ -155,7 +157,8 @@ public record SnapshotEntry(
 
         return contents(spec).equals(contents(now))
                 ? Optional.empty()
-                : Optional.of("the VM's disks or volumes have changed since the snapshot, so they no longer match the" + " saved memory");
+                : Optional.of("the VM's disks or volumes have changed since the snapshot, so they no longer match the"
+                        + " saved memory");
     }
 
     private static List<String> contents(ResolvedSpec vm) {
@@ -192,7 +195,9 @@ public record SnapshotEntry(
         if (!folders.isEmpty()) {
             if (ran() || spec.linux() == null) {
                 throw refused(
-                        wanted, "which can mount a host directory only if it boots Linux from its disks instead of resuming" + " memory: remove the 'folder' mounts");
+                        wanted,
+                        "which can mount a host directory only if it boots Linux from its disks instead of resuming"
+                                + " memory: remove the 'folder' mounts");
             }
             began = began.withFolders(folders);
         }
@@ -201,7 +206,8 @@ public record SnapshotEntry(
                 || !wanted.workload().equals(Workload.OF_IMAGE)) {
             throw refused(
                     wanted,
-                    "which already defines the disks, devices and command: remove image, disks, volumes, " + DeviceKinds.names() + ", command, env, secrets and health");
+                    "which already defines the disks, devices and command: remove image, disks, volumes, "
+                            + DeviceKinds.names() + ", command, env, secrets and health");
         }
         if (wanted.memoryMib() != 0 && wanted.memoryMib() != spec.memoryMib()) {
             throw refused(
@@ -210,7 +216,8 @@ public record SnapshotEntry(
         if (!wanted.cpus().equals(Cpus.ONE) && !wanted.cpus().equals(spec.cpus())) {
             throw refused(
                     wanted,
-                    "which has " + spec.cpus().count() + " CPUs (" + spec.cpus().template().label() + "): omit 'cpus' and 'cpu' or set them to those values");
+                    "which has " + spec.cpus().count() + " CPUs ("
+                            + spec.cpus().template().label() + "): omit 'cpus' and 'cpu' or set them to those values");
         }
         return wanted.networks().isEmpty() ? began : began.withNetworks(networks(wanted));
     }
@@ -232,7 +239,8 @@ public record SnapshotEntry(
                 || nics.size() != spec.networks().size()) {
             throw refused(
                     wanted,
-                    "whose networks are " + words(spec.networks()) + ": omit 'networks' or list the same networks (ports may differ)");
+                    "whose networks are " + words(spec.networks())
+                            + ": omit 'networks' or list the same networks (ports may differ)");
         }
         return nics;
     }

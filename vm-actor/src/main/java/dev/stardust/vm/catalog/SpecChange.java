@@ -24,7 +24,11 @@ public final class SpecChange {
         WORDS.put("workload", "command or environment");
         WORDS.put("strict", "isolation");
         WORDS.put("folders", "volumes");
+        WORDS.put("terminal", "console");
     }
+
+    /** Fields of {@link ResolvedSpec} that describe the saved state that a VM resumes. They are reported as one. */
+    private static final Set<String> SAVED_STATE = Set.of("base", "memory", "state", "itself");
 
     private SpecChange() {}
 
@@ -173,12 +177,13 @@ public final class SpecChange {
         old.fieldNames().forEachRemaining(fields::add);
         now.fieldNames().forEachRemaining(fields::add);
         fields.remove("spread"); // It matters only for placement.
+        String savedState = after.asWanted().base() == null ? "saved memory" : "base";
         TreeSet<String> different = new TreeSet<>();
         for (String field : fields) {
             if (field.equals("extras")) {
                 addExtras(old.path(field), now.path(field), different);
             } else if (!old.path(field).equals(now.path(field))) {
-                different.add(WORDS.getOrDefault(field, field));
+                different.add(SAVED_STATE.contains(field) ? savedState : WORDS.getOrDefault(field, field));
             }
         }
         return List.copyOf(different);

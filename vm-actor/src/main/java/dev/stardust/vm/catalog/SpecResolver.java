@@ -57,27 +57,35 @@ final class SpecResolver {
     private static ResolvedSpec fromBase(VmSpec spec, BaseEntry base) {
         if (!spec.disks().isEmpty()) {
             throw new ClusterException(
-                    ErrorCode.USAGE, "VM " + spec.name() + " starts from a base, which already defines the disks: remove 'image' and 'disks'");
+                    ErrorCode.USAGE,
+                    "VM " + spec.name()
+                            + " starts from a base, which already defines the disks: remove 'image' and 'disks'");
         }
         if (!spec.networks().isEmpty() || !spec.extras().equals(Extras.NONE)) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "VM " + spec.name() + " starts from a base, which supports no devices other than its disks: remove networks," + " volumes, " + DeviceKinds.names());
+                    "VM " + spec.name()
+                            + " starts from a base, which supports no devices other than its disks: remove networks,"
+                            + " volumes, " + DeviceKinds.names());
         }
         if (!spec.workload().equals(Workload.OF_IMAGE)) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "VM " + spec.name() + " starts from a base, whose command is already running: remove command, env, secrets and health");
+                    "VM " + spec.name()
+                            + " starts from a base, whose command is already running: remove command, env, secrets and health");
         }
         if (spec.memoryMib() != 0 && spec.memoryMib() != base.memoryMib()) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "VM " + spec.name() + " starts from base " + spec.base() + ", which has " + base.memoryMib() + " MiB of memory: omit 'memory' or set it to that size");
+                    "VM " + spec.name() + " starts from base " + spec.base() + ", which has " + base.memoryMib()
+                            + " MiB of memory: omit 'memory' or set it to that size");
         }
         if (!spec.cpus().equals(Cpus.ONE) && !spec.cpus().equals(base.cpus())) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "VM " + spec.name() + " starts from base " + spec.base() + ", which has " + base.cpus().count() + " CPUs (" + base.cpus().template().label() + "): omit 'cpus' and 'cpu' or set them to those values");
+                    "VM " + spec.name() + " starts from base " + spec.base() + ", which has "
+                            + base.cpus().count() + " CPUs ("
+                            + base.cpus().template().label() + "): omit 'cpus' and 'cpu' or set them to those values");
         }
         return new ResolvedSpec(
                 spec.name(),
@@ -104,7 +112,9 @@ final class SpecResolver {
         if (wanted < image.sizeBytes()) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "VM " + vm + " requests a disk of " + disk.sizeMib() + " MiB, but the image " + disk.image() + " needs " + ((image.sizeBytes() + (1 << 20) - 1) >> 20) + " MiB: request at least that size");
+                    "VM " + vm + " requests a disk of " + disk.sizeMib() + " MiB, but the image " + disk.image()
+                            + " needs " + ((image.sizeBytes() + (1 << 20) - 1) >> 20)
+                            + " MiB: request at least that size");
         }
         return wanted == image.sizeBytes()
                 ? new Disk(image.manifest(), disk.readOnly(), disk.limit())
@@ -122,7 +132,13 @@ final class SpecResolver {
         if (start == null && forAgent) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "VM " + spec.name() + " has a command, environment, secrets, volumes or a health check, so it must boot from an" + " image with the guest agent: " + (spec.disks().isEmpty() ? "specify an image" : "'stardust image ls' shows which images boot; import a root file system without a kernel" + " with 'stardust image import --boot'"));
+                    "VM " + spec.name()
+                            + " has a command, environment, secrets, volumes or a health check, so it must boot from an"
+                            + " image with the guest agent: "
+                            + (spec.disks().isEmpty()
+                                    ? "specify an image"
+                                    : "'stardust image ls' shows which images boot; import a root file system without a kernel"
+                                            + " with 'stardust image import --boot'"));
         }
         return start;
     }
@@ -146,7 +162,11 @@ final class SpecResolver {
         if (found == null) {
             throw new ClusterException(
                     ErrorCode.NOT_FOUND,
-                    "VM " + vm + " needs the " + kind + " '" + name + "', which does not exist; " + (known.isEmpty() ? "the cluster has no " + kind + "s yet: see 'stardust " + kind + " --help'" : "available: " + String.join(", ", new TreeSet<>(known.keySet())) + EditDistance.hint(name, known.keySet())));
+                    "VM " + vm + " needs the " + kind + " '" + name + "', which does not exist; "
+                            + (known.isEmpty()
+                                    ? "the cluster has no " + kind + "s yet: see 'stardust " + kind + " --help'"
+                                    : "available: " + String.join(", ", new TreeSet<>(known.keySet()))
+                                            + EditDistance.hint(name, known.keySet())));
         }
         return found;
     }

@@ -37,8 +37,8 @@ final class Balloon implements DeviceKind {
         return QemuPart.of(name(), "-device", "virtio-balloon-pci,id=balloon,free-page-reporting=on")
                 .told((monitor, numbers) -> {
                     if (numbers[0] < 0 || numbers[0] >= all) {
-                        throw new MachineException(
-                                "cannot set the balloon to " + numbers[0] + " bytes: it must be less than the VM's " + all + " bytes of memory");
+                        throw new MachineException("cannot set the balloon to " + numbers[0]
+                                + " bytes: it must be less than the VM's " + all + " bytes of memory");
                     }
                     monitor.execute(
                             "balloon", JsonNodeFactory.instance.objectNode().put("value", all - numbers[0]));

@@ -21,7 +21,8 @@ final class Cd implements DeviceKind {
 
     @Override
     public DeviceOption option() {
-        return new DeviceOption("cd", IMAGE, "an image name", "IMAGE", "Insert this ISO image into the guest's CD drive.");
+        return new DeviceOption(
+                "cd", IMAGE, "an image name", "IMAGE", "Insert this ISO image into the guest's CD drive.");
     }
 
     @Override

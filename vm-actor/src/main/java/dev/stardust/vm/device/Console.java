@@ -34,7 +34,8 @@ public final class Console implements DeviceKind {
                 Pattern.compile("serial|virtio"),
                 "serial or virtio",
                 "KIND",
-                "Choose the console: serial (default), or virtio to add a console (hvc0) that follows your" + " terminal's size.");
+                "Choose the console: serial (default), or virtio to add a console (hvc0) that follows your"
+                        + " terminal's size.");
     }
 
     @Override

@@ -30,7 +30,8 @@ final class Vsock implements DeviceKind {
 
     @Override
     public DeviceOption option() {
-        return DeviceOption.flag("vsock", "Enable sockets between guest and host, at vms/NAME/vsock.sock in the data directory.");
+        return DeviceOption.flag(
+                "vsock", "Enable sockets between guest and host, at vms/NAME/vsock.sock in the data directory.");
     }
 
     @Override

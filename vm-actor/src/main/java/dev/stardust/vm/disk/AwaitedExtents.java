@@ -1,7 +1,6 @@
 package dev.stardust.vm.disk;
 
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.vm.worker.EventSink;
 import java.util.BitSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -17,12 +16,12 @@ final class AwaitedExtents implements Consumer<int[]> {
 
     private final String event;
     private final ChunkId root;
-    private final EventSink events;
+    private final DiskEvents events;
     private final BitSet told = new BitSet();
     private long toldSinceNs = System.nanoTime();
 
     /** @param event {@link MissedExtents#AWAITED} or {@link MissedExtents#DAMAGED} */
-    AwaitedExtents(String event, ChunkId root, EventSink events) {
+    AwaitedExtents(String event, ChunkId root, DiskEvents events) {
         this.event = event;
         this.root = root;
         this.events = events;

@@ -1,26 +1,8 @@
 package dev.stardust.vm.disk;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.chunk.volume.MachineDisk;
-import dev.stardust.hypervisor.libc.HostSystem;
-import dev.stardust.hypervisor.machine.LocalMachine;
-import dev.stardust.hypervisor.machine.Machine;
-import dev.stardust.hypervisor.machine.MachineState;
-import dev.stardust.hypervisor.memory.DirtyBitmap;
-import dev.stardust.hypervisor.memory.GuestMemory;
-import dev.stardust.vm.qemu.QemuMachine;
-import dev.stardust.vm.worker.HostedMachine;
-import dev.stardust.vm.worker.WorkerCodec;
-import dev.stardust.vm.worker.WorkerException;
+import dev.stardust.vm.export.ExportOps;
 import dev.stardust.vm.worker.WorkerOp;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 
 /**
  * The worker operations that capture a VM for a base or snapshot: their names and reply types. The worker writes guest
@@ -53,15 +35,7 @@ public final class BaseExport {
     /** The name of the RAM file, a sparse file of the RAM's size. */
     public static final String MEMORY = "memory";
 
-    private static final Reply NO_LAYERS = new Reply(new int[0]);
-
-    private final HostedMachine vm;
-    private volatile MemoryRounds rounds;
-    private volatile boolean ends;
-
-    private BaseExport(HostedMachine vm) {
-        this.vm = vm;
-    }
+    private BaseExport() {}
 
     /**
      * The result of an export.
@@ -74,168 +48,8 @@ public final class BaseExport {
     /** The result of {@link #MOMENT}. {@code layers} is as in {@link Reply}. */
     public record Taken(int[] layers, byte[] state, long pausedUs) {}
 
-    /** The operations for a worker. */
+    /** Returns the operations for a worker. Forwards to {@link ExportOps#vmExport}. */
     public static Map<String, WorkerOp> ops() {
-        Map<HostedMachine, BaseExport> all = new ConcurrentHashMap<>();
-        return Map.of(
-                OP,
-                op(all, BaseExport::export),
-                MOMENT,
-                op(all, BaseExport::moment),
-                AHEAD,
-                op(all, BaseExport::ahead),
-                OWN,
-                op(all, BaseExport::own),
-                DONE,
-                op(all, (export, args) -> export.done()));
-    }
-
-    @FunctionalInterface
-    private interface Work {
-        Record of(BaseExport export, JsonNode args) throws IOException;
-    }
-
-    /** Destroying the machine aborts the export and waits for it, so that memory stays mapped while it is read. */
-    private static WorkerOp op(Map<HostedMachine, BaseExport> all, Work work) {
-        return (args, vm, events) -> {
-            BaseExport export = all.computeIfAbsent(vm, first -> {
-                BaseExport made = new BaseExport(vm);
-                if (!vm.beforeDestroy(() ->
-                        CompletableFuture.runAsync(made::end).whenCompleteAsync((done, failure) -> all.remove(vm)))) {
-                    throw new WorkerException(WorkerException.Code.CONFLICT, vm.name() + " is being destroyed");
-                }
-                return made;
-            });
-            return CompletableFuture.supplyAsync(() -> export.work(work, args));
-        };
-    }
-
-    private synchronized JsonNode work(Work work, JsonNode args) {
-        try {
-            if (ends) {
-                throw new IOException("the VM stopped during the export");
-            }
-            return WorkerCodec.toTree(work.of(this, args));
-        } catch (IOException | RuntimeException e) {
-            done();
-            throw WorkerException.of("cannot save VM " + vm.name(), e);
-        }
-    }
-
-    private void end() {
-        ends = true;
-        MemoryRounds underWay = rounds;
-        if (underWay != null) {
-            underWay.abandon();
-        }
-        done();
-    }
-
-    private Reply ahead(JsonNode args) throws IOException {
-        done(); // Discards an export left by a node that died.
-        rounds = begin(args);
-        rounds.ahead();
-        return NO_LAYERS;
-    }
-
-    private Reply own(JsonNode args) throws IOException {
-        GuestMemory memory = vm.machineAs(LocalMachine.class).memory();
-        DirtyBitmap pages = DirtyBitmap.forBytes(memory.sizeBytes());
-        memory.addTouched(pages);
-        try (MemoryCopy copy =
-                new MemoryCopy(Files.createDirectories(folder(args)).resolve(MEMORY), memory)) {
-            copy.copy(pages);
-        }
-        return NO_LAYERS;
-    }
-
-    private Taken moment(JsonNode args) throws IOException {
-        Machine machine = vm.machine();
-        long beganNs = System.nanoTime();
-        byte[] state;
-        Reply frozen;
-        try {
-            machine.pause().toCompletableFuture().join();
-            // Other systems support only disk snapshots, and the state would include all of RAM.
-            state = HostSystem.IS_LINUX ? stateAndMemory(args, machine).bytes() : new byte[0];
-            frozen = freeze(folder(args));
-        } finally {
-            machine.resume().toCompletableFuture().join();
-        }
-        return new Taken(frozen.layers(), state, TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - beganNs));
-    }
-
-    private MachineState stateAndMemory(JsonNode args, Machine machine) throws IOException {
-        if (machine instanceof QemuMachine) {
-            // These can run in parallel: QEMU's migration sends RAM first, so saving devices does not write to RAM.
-            MemoryRounds last = lastRound(args);
-            CompletableFuture<MachineState> state = machine.saveState().toCompletableFuture();
-            finish(last);
-            return state.join();
-        }
-        MachineState state = machine.saveState().toCompletableFuture().join();
-        finish(lastRound(args));
-        return state;
-    }
-
-    private Reply export(JsonNode args) throws IOException {
-        finish(lastRound(args));
-        return freeze(folder(args));
-    }
-
-    /** Returns null for a disk-only export. */
-    private MemoryRounds lastRound(JsonNode args) throws IOException {
-        if (args.path(DISKS_ALONE).asBoolean()) {
-            return null;
-        }
-        if (rounds == null || rounds.isFinished()) {
-            done();
-            rounds = begin(args);
-        }
-        rounds.chooseLast();
-        return rounds;
-    }
-
-    private static void finish(MemoryRounds last) throws IOException {
-        if (last != null) {
-            last.copy();
-        }
-    }
-
-    private MemoryRounds begin(JsonNode args) throws IOException {
-        Path file = Files.createDirectories(folder(args)).resolve(MEMORY);
-        return new MemoryRounds(vm.machineAs(LocalMachine.class), vm.spec().base() != null, file);
-    }
-
-    private synchronized Reply done() {
-        MemoryRounds over = rounds;
-        rounds = null;
-        if (over != null) {
-            over.close();
-        }
-        return NO_LAYERS;
-    }
-
-    private static Path folder(JsonNode args) {
-        return Path.of(args.path("folder").asText());
-    }
-
-    private Reply freeze(Path folder) throws IOException {
-        Files.createDirectories(folder);
-        List<MachineDisk> disks = DiskOps.writable(vm);
-        int[] layers = new int[disks.size()];
-        try {
-            for (int i = 0; i < layers.length; i++) {
-                layers[i] = disks.get(i) == null ? 0 : disks.get(i).freeze();
-            }
-            return new Reply(layers);
-        } catch (IOException e) {
-            for (int i = 0; i < layers.length; i++) {
-                if (layers[i] > 0) {
-                    disks.get(i).thaw(layers[i]);
-                }
-            }
-            throw e;
-        }
+        return ExportOps.vmExport();
     }
 }

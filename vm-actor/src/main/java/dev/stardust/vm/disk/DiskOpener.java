@@ -57,7 +57,7 @@ public final class DiskOpener implements AutoCloseable {
      * @throws IOException with a message for the user; nothing stays open
      */
     public VolumeBlockBackend open(Path extents, Path delta, boolean readOnly) throws IOException {
-        return open(new DiskLayers(extents, delta, 0, 0), readOnly, (name, body) -> {});
+        return openLayers(new DiskLayers(extents, delta, 0, 0), readOnly, (name, body) -> {});
     }
 
     /**
@@ -65,14 +65,24 @@ public final class DiskOpener implements AutoCloseable {
      *
      * @param events receives {@link MissedExtents} events
      */
-    public VolumeBlockBackend open(DiskLayers files, boolean readOnly, EventSink events) throws IOException {
+    public VolumeBlockBackend openLayers(DiskLayers files, boolean readOnly, DiskEvents events) throws IOException {
         return new VolumeBlockBackend(
                 files.delta() == null
                         ? base(ExtentMap.open(files.extents()), events)
                         : MachineDisk.open(files, map -> base(map, events), readOnly ? Use.READ : Use.WRITE));
     }
 
-    private Volume base(ExtentMap map, EventSink events) throws IOException {
+    /**
+     * Opens a disk with any number of layers.
+     *
+     * @deprecated use {@link #openLayers}
+     */
+    @Deprecated
+    public VolumeBlockBackend open(DiskLayers files, boolean readOnly, EventSink events) throws IOException {
+        return openLayers(files, readOnly, events::emit);
+    }
+
+    private Volume base(ExtentMap map, DiskEvents events) throws IOException {
         ManifestVolume own = ManifestVolume.of(
                 map,
                 reader(map.store()),

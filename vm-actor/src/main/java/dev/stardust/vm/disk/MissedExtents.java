@@ -30,7 +30,8 @@ public record MissedExtents(String root, int[] extents) {
     public static void pass(JsonNode body, BiConsumer<ChunkId, int[]> to) {
         JsonNode extents = body.path("extents");
         if (extents.size() > MOST) {
-            throw new IllegalArgumentException("a worker reported too many missing extents in one event: " + extents.size());
+            throw new IllegalArgumentException(
+                    "a worker reported too many missing extents in one event: " + extents.size());
         }
         int[] numbers = new int[extents.size()];
         for (int i = 0; i < numbers.length; i++) {

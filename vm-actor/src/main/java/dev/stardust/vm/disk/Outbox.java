@@ -5,7 +5,6 @@ import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.volume.Volume;
 import dev.stardust.chunk.volume.WriteBatch;
 import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
-import dev.stardust.vm.worker.EventSink;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,7 +39,7 @@ public final class Outbox implements AutoCloseable {
     private final Volume volume;
     private final Path given;
     private final Path filling;
-    private final EventSink events;
+    private final DiskEvents events;
     private final NativeBuffer head = new NativeBuffer(WriteBatch.HEAD_BYTES);
     private NativeFile file;
     private long bytes;
@@ -48,7 +47,7 @@ public final class Outbox implements AutoCloseable {
     /** Until this time, writes wait so that a flush that timed out can be retried first. */
     private long flushFirstNs = System.nanoTime();
 
-    Outbox(Volume volume, Path folder, EventSink events) {
+    Outbox(Volume volume, Path folder, DiskEvents events) {
         this.volume = volume;
         this.events = events;
         given = folder.resolve(FILE);
@@ -127,7 +126,8 @@ public final class Outbox implements AutoCloseable {
     }
 
     private static BackendWaitException waits() {
-        return new BackendWaitException(WAITS, USUAL_NS, new IOException("the node has not replicated the previous writes yet"));
+        return new BackendWaitException(
+                WAITS, USUAL_NS, new IOException("the node has not replicated the previous writes yet"));
     }
 
     /** Closes the file. Unflushed writes are not replicated. */

@@ -1,7 +1,6 @@
 package dev.stardust.vm.disk;
 
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.vm.worker.EventSink;
 import java.util.BitSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -14,10 +13,10 @@ final class SharedMisses implements IntConsumer {
     private static final Executor LATER = CompletableFuture.delayedExecutor(DELAY_MS, TimeUnit.MILLISECONDS);
 
     private final ChunkId root;
-    private final EventSink events;
+    private final DiskEvents events;
     private final BitSet missed = new BitSet();
 
-    SharedMisses(ChunkId root, EventSink events) {
+    SharedMisses(ChunkId root, DiskEvents events) {
         this.root = root;
         this.events = events;
     }

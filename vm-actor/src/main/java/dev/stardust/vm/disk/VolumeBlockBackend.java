@@ -37,8 +37,18 @@ public final class VolumeBlockBackend implements BlockBackend {
     }
 
     /** Returns a replacement for this backend that also logs writes to an {@link Outbox} in that directory. */
-    public VolumeBlockBackend replicated(Path folder, EventSink events) {
+    public VolumeBlockBackend withOutbox(Path folder, DiskEvents events) {
         return new VolumeBlockBackend(volume, new Outbox(volume, folder, events));
+    }
+
+    /**
+     * Returns a replicated replacement for this backend.
+     *
+     * @deprecated use {@link #withOutbox}
+     */
+    @Deprecated
+    public VolumeBlockBackend replicated(Path folder, EventSink events) {
+        return withOutbox(folder, events::emit);
     }
 
     /** Whether a flush waits for other hosts. */

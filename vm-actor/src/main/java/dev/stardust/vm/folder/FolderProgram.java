@@ -39,8 +39,9 @@ record FolderProgram(Path path, String help) {
         for (Path register : REGISTERS) {
             found = found.isPresent() ? found : registered(register);
         }
-        Path program = found.orElseThrow(() -> new IOException(
-                "sharing a host directory needs virtiofsd, which is not installed: install the package" + " virtiofsd (on Debian 12, qemu-system-common)"));
+        Path program = found.orElseThrow(() ->
+                new IOException("sharing a host directory needs virtiofsd, which is not installed: install the package"
+                        + " virtiofsd (on Debian 12, qemu-system-common)"));
         return new FolderProgram(program, Tool.run(NAME, "to list its options", List.of(program.toString(), "--help")));
     }
 

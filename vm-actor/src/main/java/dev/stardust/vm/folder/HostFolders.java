@@ -84,8 +84,10 @@ public final class HostFolders {
         if (!Files.isDirectory(folder)) {
             throw new IOException(
                     Files.exists(folder)
-                            ? folder + " is not a directory: share its parent directory, or copy the file with 'stardust cp'"
-                            : "the directory " + folder + " does not exist on the VM's host, or the node cannot access it: create it first");
+                            ? folder
+                                    + " is not a directory: share its parent directory, or copy the file with 'stardust cp'"
+                            : "the directory " + folder
+                                    + " does not exist on the VM's host, or the node cannot access it: create it first");
         }
         Path place = Files.createDirectories(vm.resolve(tag));
         Path socket = vm.resolve(tag + SOCKET);
@@ -109,7 +111,8 @@ public final class HostFolders {
         while (!ListeningSockets.has(socket)) {
             if (!process.isAlive() || System.nanoTime() > end) {
                 process.destroyForcibly();
-                throw new IOException("cannot share the host directory " + folder + " with the guest: " + Files.readString(log, StandardCharsets.ISO_8859_1).strip());
+                throw new IOException("cannot share the host directory " + folder + " with the guest: "
+                        + Files.readString(log, StandardCharsets.ISO_8859_1).strip());
             }
             LockSupport.parkNanos(POLL_NS);
         }

@@ -43,7 +43,9 @@ final class UserNamespaces {
         List<String> rootOnly = List.of(unshare.toString(), "--user", "--map-root-user", "--mount");
         Optional<String> failure = failure(rootOnly);
         if (failure.isPresent()) {
-            throw new IOException("cannot share a host directory: a node without root needs a user namespace for it, and " + remedy(failure.get()));
+            throw new IOException(
+                    "cannot share a host directory: a node without root needs a user namespace for it, and "
+                            + remedy(failure.get()));
         }
         return rootOnly;
     }

@@ -90,7 +90,8 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
             if (!chosen) {
                 if (found.root() != null) {
                     notes.add(
-                            "the image has a root file system but no kernel, so it is treated as a data disk: import it" + " with --boot to run it");
+                            "the image has a root file system but no kernel, so it is treated as a data disk: import it"
+                                    + " with --boot to run it");
                 }
                 return new BootPlan(null, null, null, notes);
             }
@@ -98,19 +99,27 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
             if (root == null) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        disk.name() + " cannot be booted: no root filesystem with /etc/os-release, /sbin/init or /bin/sh was" + " found in it" + notes.stream().map(note -> "; " + note).reduce("", String::concat) + "; specify the root with --root, or import it as a data disk with --no-boot");
+                        disk.name()
+                                + " cannot be booted: no root filesystem with /etc/os-release, /sbin/init or /bin/sh was"
+                                + " found in it"
+                                + notes.stream().map(note -> "; " + note).reduce("", String::concat)
+                                + "; specify the root with --root, or import it as a data disk with --no-boot");
             }
             if (root.startsWith("/dev/mapper/")) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        disk.name() + " cannot be booted: its root is the logical volume " + root + ", which needs the image's own kernel and initrd, but the image has no usable ones; import" + " it as a data disk with --no-boot");
+                        disk.name() + " cannot be booted: its root is the logical volume " + root
+                                + ", which needs the image's own kernel and initrd, but the image has no usable ones; import"
+                                + " it as a data disk with --no-boot");
             }
             String type = request.rootType() != null ? request.rootType() : type(root);
             boolean init = found.init() != null || (found.root() == null && request.root() != null);
             if (!init && !found.shell() && request.init() == null) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        disk.name() + " cannot be booted: it has neither /sbin/init nor /bin/sh; specify the first process with" + " --init, or import it as a data disk with --no-boot");
+                        disk.name()
+                                + " cannot be booted: it has neither /sbin/init nor /bin/sh; specify the first process with"
+                                + " --init, or import it as a data disk with --no-boot");
             }
             return shared(root, type, init ? IMAGES_OWN_INIT : ImageBoot.AGENT, found.args(), workload());
         }
@@ -130,7 +139,8 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
                         false,
                         null,
                         "",
-                        List.of("the image is treated as a data disk, because its contents could not be inspected: " + e.getMessage()));
+                        List.of("the image is treated as a data disk, because its contents could not be inspected: "
+                                + e.getMessage()));
             }
         }
 
@@ -144,7 +154,8 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
                         ? new KernelFile(found.kernel().version(), own.file(), own.unpacked())
                         : own;
             } catch (BadKernelException e) {
-                notes.add("the image's own kernel " + found.kernel().version() + " cannot be booted: " + e.getMessage().replace(found.kernel().kernel().toString(), "it"));
+                notes.add("the image's own kernel " + found.kernel().version() + " cannot be booted: "
+                        + e.getMessage().replace(found.kernel().kernel().toString(), "it"));
                 return null;
             }
         }
@@ -162,7 +173,10 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
         /** Plans a boot with one of the cluster's kernels. */
         private BootPlan shared(String root, String type, String init, String args, Workload workload) {
             if (request.kernel() == null) {
-                notes.add("the image boots with the cluster's default kernel" + (kernels.standard() == null ? ", but none is set yet: see 'stardust kernel import --help'" : ", currently " + kernels.standard()));
+                notes.add("the image boots with the cluster's default kernel"
+                        + (kernels.standard() == null
+                                ? ", but none is set yet: see 'stardust kernel import --help'"
+                                : ", currently " + kernels.standard()));
             }
             return new BootPlan(boot(root, type, init, args, workload), null, null, notes);
         }

@@ -96,7 +96,9 @@ public record BootRequest(
         if (!ok) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "invalid boot setting '" + field + "': a kernel name uses a-z, 0-9 and -; root looks like /dev/vda1, UUID=... or PARTUUID=...;" + " init is 'agent' or an absolute path");
+                    "invalid boot setting '" + field
+                            + "': a kernel name uses a-z, 0-9 and -; root looks like /dev/vda1, UUID=... or PARTUUID=...;"
+                            + " init is 'agent' or an absolute path");
         }
     }
 }

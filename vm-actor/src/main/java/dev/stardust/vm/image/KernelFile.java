@@ -67,7 +67,8 @@ public record KernelFile(String version, Path file, boolean unpacked) {
 
     private static void requireSize(Path source, long size, long mostBytes) throws BadKernelException {
         if (size > mostBytes) {
-            throw new BadKernelException(source + " is too large for a kernel: it has " + size + " bytes, and the limit is " + mostBytes);
+            throw new BadKernelException(
+                    source + " is too large for a kernel: it has " + size + " bytes, and the limit is " + mostBytes);
         }
     }
 

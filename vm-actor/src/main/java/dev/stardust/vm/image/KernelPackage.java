@@ -53,7 +53,8 @@ final class KernelPackage {
         }
         if (!Files.exists(kernel)) {
             throw new BadKernelException(
-                    deb + " has no boot/vmlinuz-VERSION: specify a versioned kernel package such as" + " linux-image-6.1.0-18-cloud-amd64, not a metapackage such as linux-image-cloud-amd64");
+                    deb + " has no boot/vmlinuz-VERSION: specify a versioned kernel package such as"
+                            + " linux-image-6.1.0-18-cloud-amd64, not a metapackage such as linux-image-cloud-amd64");
         }
     }
 
@@ -79,7 +80,8 @@ final class KernelPackage {
     private static void copy(InputStream from, Path kernel) throws IOException {
         byte[] bytes = from.readNBytes(KernelImage.MAX_PACKED_BYTES + 1);
         if (bytes.length > KernelImage.MAX_PACKED_BYTES) {
-            throw new BadKernelException("the package's kernel is larger than " + KernelImage.MAX_PACKED_BYTES + " bytes");
+            throw new BadKernelException(
+                    "the package's kernel is larger than " + KernelImage.MAX_PACKED_BYTES + " bytes");
         }
         try (OutputStream out =
                 Files.newOutputStream(kernel, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {

@@ -42,7 +42,8 @@ final class Lz4Blocks extends BulkInputStream {
         }
         int length = frame.getInt();
         if (length < 1 || length > MAX_BLOCK_BYTES || length > frame.remaining()) {
-            throw new IOException("invalid lz4 block of " + Integer.toUnsignedString(length) + " bytes, with " + frame.remaining() + " bytes remaining");
+            throw new IOException("invalid lz4 block of " + Integer.toUnsignedString(length) + " bytes, with "
+                    + frame.remaining() + " bytes remaining");
         }
         byte[] packed = new byte[length];
         frame.get(packed);

@@ -140,7 +140,8 @@ final class ModulesFolder {
             throw new BadKernelException(
                     versions.isEmpty()
                             ? "found no kernel modules: specify a directory or tar archive of lib/modules/VERSION"
-                            : "the modules are for " + String.join(", ", versions) + ", but the kernel version is " + (kernel.isEmpty() ? "unknown" : kernel));
+                            : "the modules are for " + String.join(", ", versions) + ", but the kernel version is "
+                                    + (kernel.isEmpty() ? "unknown" : kernel));
         }
         return kernel;
     }

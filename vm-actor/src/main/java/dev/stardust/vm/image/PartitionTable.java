@@ -98,7 +98,8 @@ final class PartitionTable {
             try {
                 return gpt(disk, disk.sizeBytes() / SECTOR_BYTES - 1);
             } catch (DamagedTableException second) {
-                throw new IOException("the disk's GPT is damaged (" + e.getMessage() + "; backup GPT: " + second.getMessage() + ")");
+                throw new IOException(
+                        "the disk's GPT is damaged (" + e.getMessage() + "; backup GPT: " + second.getMessage() + ")");
             }
         }
     }

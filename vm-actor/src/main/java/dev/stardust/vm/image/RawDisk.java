@@ -40,7 +40,8 @@ final class RawDisk implements Closeable {
     /** Reads bytes that are in the disk, little-endian. */
     ByteBuffer read(long at, int length) throws IOException {
         if (!has(at, length)) {
-            throw new IOException("cannot read " + length + " bytes at offset " + at + ": the disk has only " + sizeBytes + " bytes");
+            throw new IOException(
+                    "cannot read " + length + " bytes at offset " + at + ": the disk has only " + sizeBytes + " bytes");
         }
         ByteBuffer bytes = ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
         while (bytes.hasRemaining()) {

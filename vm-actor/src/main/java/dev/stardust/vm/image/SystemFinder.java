@@ -125,7 +125,9 @@ final class SystemFinder {
             if (type.type().isEmpty() && p.number() == 0) {
                 notes.add("the image has neither a partition table nor a recognized file system");
             } else if (in.isEmpty() && !type.type().isEmpty() && !type.type().equals(FileSystem.FAT)) {
-                notes.add((p.number() == 0 ? "the disk is " : "partition " + p.number() + " is ") + type.type() + ", which could not be searched for a kernel: to boot it with one of the cluster's kernels," + " import it with --kernel NAME --root " + p.device());
+                notes.add((p.number() == 0 ? "the disk is " : "partition " + p.number() + " is ") + type.type()
+                        + ", which could not be searched for a kernel: to boot it with one of the cluster's kernels,"
+                        + " import it with --kernel NAME --root " + p.device());
             }
         }
         return volumes;

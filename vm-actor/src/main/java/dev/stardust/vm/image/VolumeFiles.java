@@ -71,14 +71,15 @@ abstract class VolumeFiles {
             read(file, in -> copy(in, out, file.sizeBytes()));
         }
         if (Files.size(to) != file.sizeBytes()) {
-            throw new IOException("the file " + file.name() + " in the image is damaged: it has " + Files.size(to) + " bytes, not " + file.sizeBytes());
+            throw new IOException("the file " + file.name() + " in the image is damaged: it has " + Files.size(to)
+                    + " bytes, not " + file.sizeBytes());
         }
     }
 
     private static void requireSize(Entry file, long maxBytes) throws IOException {
         if (!file.isFile() || file.sizeBytes() > maxBytes) {
-            throw new IOException(
-                    "the file " + file.name() + " in the image has " + file.sizeBytes() + " bytes, more than the limit of " + maxBytes);
+            throw new IOException("the file " + file.name() + " in the image has " + file.sizeBytes()
+                    + " bytes, more than the limit of " + maxBytes);
         }
     }
 

@@ -29,7 +29,8 @@ final class Addresses {
                 return address;
             }
         }
-        throw new NetworkException("all " + guests + " addresses of the NAT subnet " + subnet + " are in use: remove some VMs, or start new ones on another host");
+        throw new NetworkException("all " + guests + " addresses of the NAT subnet " + subnet
+                + " are in use: remove some VMs, or start new ones on another host");
     }
 
     private static boolean isGuest(Subnet subnet, int address) {

@@ -1,6 +1,7 @@
 package dev.stardust.vm.network;
 
-import dev.stardust.vm.network.firewall.Firewall;
+import dev.stardust.vm.network.firewall.FirewallCheck;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
@@ -30,11 +31,21 @@ final class FirewallNotes {
         if (last != null && last.complaint().isEmpty() && System.nanoTime() - last.atNs() < ASK_AGAIN_NS) {
             return;
         }
-        String found = nat ? Firewall.ofNat(bridge, runner) : filtersBridges() ? Firewall.ofBridge(bridge, runner) : "";
+        String found = nat
+                ? FirewallCheck.ofNat(bridge, this::output)
+                : filtersBridges() ? FirewallCheck.ofBridge(bridge, this::output) : "";
         if (!found.isEmpty() && (last == null || !found.equals(last.complaint()))) {
             LOG.warn("{}", found);
         }
         notes.put(bridge, new Note(found, System.nanoTime()));
+    }
+
+    private String output(List<String> command) {
+        try {
+            return runner.run(command, "");
+        } catch (NetworkException e) {
+            return ""; // Without the program there are no rules of its kind.
+        }
     }
 
     private boolean filtersBridges() {

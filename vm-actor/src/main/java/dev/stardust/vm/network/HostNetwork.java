@@ -87,7 +87,8 @@ public final class HostNetwork implements AutoCloseable {
         try {
             if (!state.behindNat().isEmpty() && !nat.hasRules()) {
                 nat.installRules(Subnet.parse(state.subnet()), state.behindNat());
-                LOG.warn("restored this node's NAT firewall rules, which had been deleted, for example by 'nft flush" + " ruleset'");
+                LOG.warn("restored this node's NAT firewall rules, which had been deleted, for example by 'nft flush"
+                        + " ruleset'");
             }
         } catch (NetworkException e) {
             LOG.warn("cannot restore this node's NAT firewall rules: {}", e.getMessage());
@@ -152,7 +153,9 @@ public final class HostNetwork implements AutoCloseable {
         }
         HostLinks bridges = HostLinks.bridges(runner);
         if (spec.bridge() != null && !bridges.has(spec.bridge())) {
-            throw new NetworkException("there is no bridge " + spec.bridge() + " on this host: create it with 'ip link add " + spec.bridge() + " type bridge', or use a nat network");
+            throw new NetworkException(
+                    "there is no bridge " + spec.bridge() + " on this host: create it with 'ip link add "
+                            + spec.bridge() + " type bridge', or use a nat network");
         }
         GuestNic nic = spec.bridge() == null ? natNic(vm, index, spec, wantedAddress) : bridgedNic(vm, index, spec);
         note(state.with(nic));
@@ -185,8 +188,9 @@ public final class HostNetwork implements AutoCloseable {
 
     static void requireTaps(Path device) {
         if (!Files.exists(device)) {
-            throw new NetworkException(
-                    "VM networks need " + device + ", which does not exist: run 'modprobe tun' (in a container, pass the device in), or start" + " the node with --nat passt");
+            throw new NetworkException("VM networks need " + device
+                    + ", which does not exist: run 'modprobe tun' (in a container, pass the device in), or start"
+                    + " the node with --nat passt");
         }
     }
 
@@ -314,11 +318,13 @@ public final class HostNetwork implements AutoCloseable {
     private void requireFree(NicSpec spec) {
         for (GuestNic other : state.nics()) {
             if (other.mac().equals(spec.mac())) {
-                throw new NetworkException("VM " + other.vm() + " already has the MAC address " + spec.mac() + ": choose another");
+                throw new NetworkException(
+                        "VM " + other.vm() + " already has the MAC address " + spec.mac() + ": choose another");
             }
             for (PortForward taken : other.ports()) {
                 if (spec.ports().stream().anyMatch(taken::collides)) {
-                    throw new NetworkException("port " + taken.hostPort() + " of this host is already published for VM " + other.vm() + ": choose another port");
+                    throw new NetworkException("port " + taken.hostPort() + " of this host is already published for VM "
+                            + other.vm() + ": choose another port");
                 }
             }
         }

@@ -51,10 +51,12 @@ final class HostPorts implements AutoCloseable {
                     throw new SocketException("this host has no such address");
                 }
             } catch (IOException e) {
-                String what = "cannot publish port " + port.hostPort() + " at " + address + " for VM " + nic.vm() + ": " + e.getMessage();
+                String what = "cannot publish port " + port.hostPort() + " at " + address + " for VM " + nic.vm() + ": "
+                        + e.getMessage();
                 if (all && port.address() != null) {
                     close(nic);
-                    throw new NetworkException(what + ": choose another port or address, or stop the program that uses it", e);
+                    throw new NetworkException(
+                            what + ": choose another port or address, or stop the program that uses it", e);
                 }
                 LOG.warn("{}; the VM's other ports are not affected", what);
             }

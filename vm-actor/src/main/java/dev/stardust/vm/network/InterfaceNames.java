@@ -24,7 +24,8 @@ final class InterfaceNames {
     /** Validates the name of an interface or bridge. */
     static String requireName(String name) {
         if (!NAME.matcher(name).matches()) {
-            throw new IllegalArgumentException("'" + name + "' is not a valid interface name: use a letter followed by up to 14 letters, digits, '_' or '-'");
+            throw new IllegalArgumentException("'" + name
+                    + "' is not a valid interface name: use a letter followed by up to 14 letters, digits, '_' or '-'");
         }
         return name;
     }

@@ -64,7 +64,10 @@ final class PasstNetwork {
     static NetworkException refused(Path folder, NetworkException e) {
         String profile = "/etc/apparmor.d/usr.bin.passt";
         return new NetworkException(
-                e.getMessage() + ". AppArmor lets passt write only below home directories and /tmp: add the line 'owner " + folder + "/** rw,' to its profile in " + profile + " and run 'apparmor_parser -r " + profile + "', or start the node with a data directory inside a home directory",
+                e.getMessage()
+                        + ". AppArmor lets passt write only below home directories and /tmp: add the line 'owner "
+                        + folder + "/** rw,' to its profile in " + profile + " and run 'apparmor_parser -r " + profile
+                        + "', or start the node with a data directory inside a home directory",
                 e);
     }
 

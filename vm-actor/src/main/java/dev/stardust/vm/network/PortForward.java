@@ -30,7 +30,8 @@ public record PortForward(int hostPort, int guestPort, String address, String pr
 
     public PortForward {
         if (hostPort < 1 || hostPort > MAX || guestPort < 1 || guestPort > MAX) {
-            throw new IllegalArgumentException("invalid port mapping " + hostPort + ":" + guestPort + ": ports must be from 1 to " + MAX);
+            throw new IllegalArgumentException(
+                    "invalid port mapping " + hostPort + ":" + guestPort + ": ports must be from 1 to " + MAX);
         }
         address = address == null ? null : Subnet.text(Subnet.parseAddress(address));
         if (TCP.equals(protocol)) {
@@ -54,18 +55,22 @@ public record PortForward(int hostPort, int guestPort, String address, String pr
     public static List<PortForward> parse(String text) {
         Matcher form = FORM.matcher(text.strip());
         if (!form.matches()) {
-            throw new IllegalArgumentException("expected [ADDRESS:]HOST_PORT:GUEST_PORT[/udp], like 8080:80 or 8000-8003:80-83, got '" + text + "'");
+            throw new IllegalArgumentException(
+                    "expected [ADDRESS:]HOST_PORT:GUEST_PORT[/udp], like 8080:80 or 8000-8003:80-83, got '" + text
+                            + "'");
         }
         String address = form.group(1);
         if (address != null && address.startsWith("[")) {
-            throw new IllegalArgumentException("ports can be published on IPv4 only: use an address like 0.0.0.0, or none, instead of " + address);
+            throw new IllegalArgumentException(
+                    "ports can be published on IPv4 only: use an address like 0.0.0.0, or none, instead of " + address);
         }
         int host = Integer.parseInt(form.group(2));
         int guest = Integer.parseInt(form.group(4));
         int more = form.group(3) == null ? 0 : Integer.parseInt(form.group(3)) - host;
         int guestMore = form.group(5) == null ? 0 : Integer.parseInt(form.group(5)) - guest;
         if (more < 0 || more != guestMore || Math.max(host, guest) + more > MAX) {
-            throw new IllegalArgumentException("expected the same number of host and guest ports, each from 1 to " + MAX + ", like 8080:80, got '" + text + "'");
+            throw new IllegalArgumentException("expected the same number of host and guest ports, each from 1 to " + MAX
+                    + ", like 8080:80, got '" + text + "'");
         }
         String protocol = form.group(6) == null ? null : form.group(6).toLowerCase(Locale.ROOT);
         return IntStream.rangeClosed(0, more)

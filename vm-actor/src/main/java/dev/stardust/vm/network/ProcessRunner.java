@@ -22,7 +22,8 @@ public final class ProcessRunner implements CommandRunner {
         } catch (IOException e) {
             String name = command.get(0);
             throw new NetworkException(
-                    "cannot run " + name + ": install the package " + PACKAGES.getOrDefault(name, name) + ", and make sure that /usr/sbin is in PATH",
+                    "cannot run " + name + ": install the package " + PACKAGES.getOrDefault(name, name)
+                            + ", and make sure that /usr/sbin is in PATH",
                     e);
         }
         try {
@@ -30,8 +31,7 @@ public final class ProcessRunner implements CommandRunner {
             CompletableFuture<String> errors = readAll(process.getErrorStream());
             write(process, input);
             if (!process.waitFor(DEADLINE_SECONDS, TimeUnit.SECONDS)) {
-                throw new NetworkException(
-                        String.join(" ", command) + " timed out after " + DEADLINE_SECONDS + " s");
+                throw new NetworkException(String.join(" ", command) + " timed out after " + DEADLINE_SECONDS + " s");
             }
             if (process.exitValue() != 0) {
                 throw new NetworkException(

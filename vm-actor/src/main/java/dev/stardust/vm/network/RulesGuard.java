@@ -69,7 +69,8 @@ final class RulesGuard implements AutoCloseable {
             return true;
         } catch (IOException e) {
             LOG.warn(
-                    "cannot monitor this node's NAT firewall rules, so they will not be restored if they are" + " deleted: {}",
+                    "cannot monitor this node's NAT firewall rules, so they will not be restored if they are"
+                            + " deleted: {}",
                     e.getMessage());
             return false;
         }

@@ -18,7 +18,8 @@ public record Subnet(int address, int prefixLength) {
             throw new IllegalArgumentException("invalid prefix length " + prefixLength + ": expected 0 to 32");
         }
         if ((address & ~mask(prefixLength)) != 0) {
-            throw new IllegalArgumentException(text(address) + "/" + prefixLength + " is not a network address: use " + text(address & mask(prefixLength)) + "/" + prefixLength);
+            throw new IllegalArgumentException(text(address) + "/" + prefixLength + " is not a network address: use "
+                    + text(address & mask(prefixLength)) + "/" + prefixLength);
         }
     }
 

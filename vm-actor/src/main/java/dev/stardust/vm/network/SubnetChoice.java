@@ -28,7 +28,9 @@ final class SubnetChoice {
         return CANDIDATES.stream()
                 .filter(candidate -> taken.stream().noneMatch(candidate::overlaps))
                 .findFirst()
-                .orElseThrow(() -> new NetworkException("cannot choose a NAT subnet: this host's routes overlap every /20 network in 10.213.0.0/16." + " Free one of them"));
+                .orElseThrow(() -> new NetworkException(
+                        "cannot choose a NAT subnet: this host's routes overlap every /20 network in 10.213.0.0/16."
+                                + " Free one of them"));
     }
 
     private static List<Subnet> routes(String routesJson) {

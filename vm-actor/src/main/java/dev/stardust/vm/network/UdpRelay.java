@@ -37,7 +37,8 @@ final class UdpRelay implements Closeable {
                 caller(packet.getSocketAddress())
                         .send(new DatagramPacket(packet.getData(), packet.getLength(), target));
             } catch (IOException e) {
-                HostPorts.rest(); // The relay is closed or the guest is not listening. Dropping datagrams is acceptable.
+                HostPorts
+                        .rest(); // The relay is closed or the guest is not listening. Dropping datagrams is acceptable.
             }
         }
         callers.values().forEach(DatagramSocket::close);
@@ -49,7 +50,9 @@ final class UdpRelay implements Closeable {
             return known;
         }
         if (callers.size() >= MAX_CALLERS) {
-            callers.values().stream().findFirst().ifPresent(DatagramSocket::close); // Its thread removes it from the map.
+            callers.values().stream()
+                    .findFirst()
+                    .ifPresent(DatagramSocket::close); // Its thread removes it from the map.
         }
         DatagramSocket made = new DatagramSocket();
         made.connect(target);

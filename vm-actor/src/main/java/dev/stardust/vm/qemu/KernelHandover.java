@@ -39,7 +39,8 @@ final class KernelHandover {
         while (isFirmware(monitor.tell("info registers", COMMAND_MS), machine.memoryMib())) {
             if (System.nanoTime() - endNs > 0) {
                 LOG.warn(
-                        "VM {} appears to be still in its firmware after {} s: if it hangs after a migration or" + " restore, restart it",
+                        "VM {} appears to be still in its firmware after {} s: if it hangs after a migration or"
+                                + " restore, restart it",
                         machine.name(),
                         LONGEST_S);
                 return;

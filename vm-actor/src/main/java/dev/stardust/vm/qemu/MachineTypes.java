@@ -69,7 +69,8 @@ final class MachineTypes {
         String saved = of(stream);
         if (saved != null && !saved.equals(machine)) {
             throw new MachineException(
-                    "the saved machine state needs the QEMU machine type " + saved + ", but this host uses " + machine + ": install the same QEMU version on both hosts, or boot the VM from its disks");
+                    "the saved machine state needs the QEMU machine type " + saved + ", but this host uses " + machine
+                            + ": install the same QEMU version on both hosts, or boot the VM from its disks");
         }
     }
 

@@ -70,7 +70,8 @@ final class Monitor implements AutoCloseable {
     JsonNode execute(String command, ObjectNode arguments, long timeoutMs) {
         JsonNode said = await(command, order(command, arguments), timeoutMs);
         if (said.has("error")) {
-            throw new MachineException("QEMU rejected the command " + command + ": " + said.path("error").path("desc").asText());
+            throw new MachineException("QEMU rejected the command " + command + ": "
+                    + said.path("error").path("desc").asText());
         }
         return said.path("return");
     }

@@ -30,7 +30,8 @@ final class PortForwards {
             String answer = add(rule);
             if (!answer.isEmpty()) {
                 throw new MachineException(
-                        "cannot publish a port: check whether it is already in use on this host. QEMU reported: " + answer);
+                        "cannot publish a port: check whether it is already in use on this host. QEMU reported: "
+                                + answer);
             }
         }
     }
@@ -63,7 +64,8 @@ final class PortForwards {
                         left);
             }
         } catch (MachineException e) {
-            LOG.debug("VM {} exited before its ports became free", spec.machine().name());
+            LOG.debug(
+                    "VM {} exited before its ports became free", spec.machine().name());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -41,11 +41,13 @@ record QemuState(int memoryMib, int vcpus, Accelerator accelerator) {
     byte[] open(MachineState state) {
         ByteBuffer bytes = ByteBuffer.wrap(state.bytes()).order(ByteOrder.LITTLE_ENDIAN);
         if (bytes.remaining() < HEADER_BYTES || bytes.getInt() != MAGIC) {
-            throw new MachineException("the saved machine state was not created by QEMU: start the VM on the hypervisor that saved it");
+            throw new MachineException(
+                    "the saved machine state was not created by QEMU: start the VM on the hypervisor that saved it");
         }
         int version = bytes.getInt();
         if (version != VERSION) {
-            throw new MachineException("the saved machine state has version " + version + ", but this Stardust supports version " + VERSION + ": use the Stardust version that saved it");
+            throw new MachineException("the saved machine state has version " + version
+                    + ", but this Stardust supports version " + VERSION + ": use the Stardust version that saved it");
         }
         int savedMib = bytes.getInt();
         int savedVcpus = bytes.getInt();
@@ -61,7 +63,8 @@ record QemuState(int memoryMib, int vcpus, Accelerator accelerator) {
             throw new MachineException("the saved machine state is damaged: wrong checksum");
         }
         if (savedMib != memoryMib || savedVcpus != vcpus) {
-            throw new MachineException("the saved machine state is for " + savedMib + " MiB and " + savedVcpus + " vCPUs, but this VM has " + memoryMib + " MiB and " + vcpus + " vCPUs");
+            throw new MachineException("the saved machine state is for " + savedMib + " MiB and " + savedVcpus
+                    + " vCPUs, but this VM has " + memoryMib + " MiB and " + vcpus + " vCPUs");
         }
         requireAccelerator(savedCode);
         return stream;
@@ -75,7 +78,9 @@ record QemuState(int memoryMib, int vcpus, Accelerator accelerator) {
                     .findFirst()
                     .map(QemuState::named)
                     .orElse("accelerator-" + savedCode);
-            throw new MachineException("the saved machine state was created on qemu/" + saved + ", but this host uses qemu/" + named(accelerator) + ": start the VM on a host that has qemu/" + saved);
+            throw new MachineException(
+                    "the saved machine state was created on qemu/" + saved + ", but this host uses qemu/"
+                            + named(accelerator) + ": start the VM on a host that has qemu/" + saved);
         }
     }
 

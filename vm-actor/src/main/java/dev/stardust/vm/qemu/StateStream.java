@@ -147,8 +147,8 @@ final class StateStream implements AutoCloseable {
         String status = monitor.awaitEvent("the end of its migration", end, TIMEOUT_MS);
         if (!status.equals(COMPLETED)) {
             var said = monitor.execute("query-migrate", JsonNodeFactory.instance.objectNode(), TIMEOUT_MS);
-            throw new MachineException(
-                    "the transfer of QEMU's device state ended with status '" + status + "': " + said.path("error-desc").asText("no reason given"));
+            throw new MachineException("the transfer of QEMU's device state ended with status '" + status + "': "
+                    + said.path("error-desc").asText("no reason given"));
         }
     }
 

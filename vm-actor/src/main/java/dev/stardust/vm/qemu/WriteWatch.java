@@ -55,7 +55,11 @@ final class WriteWatch implements AutoCloseable {
         } catch (NativeException e) {
             why = e.getMessage();
         }
-        LOG.info("QEMU process {}: finding dirty pages by hashing, which lengthens migration and snapshot" + " pauses: {}", pid, why);
+        LOG.info(
+                "QEMU process {}: finding dirty pages by hashing, which lengthens migration and snapshot"
+                        + " pauses: {}",
+                pid,
+                why);
         return Optional.empty();
     }
 

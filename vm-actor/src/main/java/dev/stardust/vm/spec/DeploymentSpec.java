@@ -75,7 +75,10 @@ public record DeploymentSpec(String name, List<VmSpec> vms, Update update) {
                     .map(vm -> vm.replaceFirst("-1$", ""))
                     .filter(other -> !other.equals(entry))
                     .toList();
-            fields.error("vms", "cannot scale " + entry + ": no entry of that name has a 'count' field" + EditDistance.hint(entry, counted));
+            fields.error(
+                    "vms",
+                    "cannot scale " + entry + ": no entry of that name has a 'count' field"
+                            + EditDistance.hint(entry, counted));
         }
         errors.throwIfAny();
         return new DeploymentSpec(name, vms, update);

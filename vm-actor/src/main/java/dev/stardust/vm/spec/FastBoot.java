@@ -44,7 +44,9 @@ public enum FastBoot {
             return "";
         }
         if (vm.has("kernel") || vm.has("base") || vm.has("cd") || !(vm.has("image") || vm.has("disks"))) {
-            vm.error(FIELD, "applies only to Linux booted from an image: set 'image', and remove 'kernel', 'base' and 'cd'");
+            vm.error(
+                    FIELD,
+                    "applies only to Linux booted from an image: set 'image', and remove 'kernel', 'base' and 'cd'");
         }
         FieldReader in = new FieldReader(vm.errors(), vm.path(FIELD), node);
         String words = Stream.of(values())

@@ -237,7 +237,10 @@ final class FieldReader {
             errors.add(
                     entry.at(),
                     path(shown(entry.key())),
-                    "unknown field; " + (nearest == null ? "valid fields are " + String.join(", ", known) : "did you mean " + nearest + "?"));
+                    "unknown field; "
+                            + (nearest == null
+                                    ? "valid fields are " + String.join(", ", known)
+                                    : "did you mean " + nearest + "?"));
         });
     }
 

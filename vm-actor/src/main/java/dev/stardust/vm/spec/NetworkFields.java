@@ -44,7 +44,8 @@ final class NetworkFields {
         List<PortForward> ports = ports(in);
         in.finish();
         if (bridged && bridge == null && !in.has("bridge")) {
-            in.error("bridge", "missing required field for 'type: bridged': expected the name of a bridge on the hosts");
+            in.error(
+                    "bridge", "missing required field for 'type: bridged': expected the name of a bridge on the hosts");
         }
         if (!bridged && in.has("bridge")) {
             in.error("bridge", "a nat network has no bridge: add 'type: bridged', or remove 'bridge'");
@@ -54,7 +55,10 @@ final class NetworkFields {
         }
         for (String own : new String[] {"mac", "ports"}) {
             if (replicated && in.has(own)) {
-                in.error(own, "replicas cannot share this value: remove the field, or list the VMs separately instead of" + " using 'count'");
+                in.error(
+                        own,
+                        "replicas cannot share this value: remove the field, or list the VMs separately instead of"
+                                + " using 'count'");
             }
         }
         return new VmSpec.Network(bridge, mac, mtu, mbits(limit), ports);

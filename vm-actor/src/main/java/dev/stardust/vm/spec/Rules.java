@@ -76,7 +76,9 @@ public record Rules(
             vm.error("restartFrom", "needs a restart policy: add one, such as 'restart: always'");
         }
         if (from == Origin.SNAPSHOT && !vm.has("snapshots")) {
-            vm.error("restartFrom", "'snapshot' needs scheduled snapshots: add a schedule, such as 'snapshots: {every: 10m}'");
+            vm.error(
+                    "restartFrom",
+                    "'snapshot' needs scheduled snapshots: add a schedule, such as 'snapshots: {every: 10m}'");
         }
         boolean stays = !vm.flag("rebalance", true);
         int priority = vm.wholeNumber("priority", 0, 0, HIGHEST_PRIORITY);

@@ -23,12 +23,18 @@ final class SetupFields {
 
     /** Returns null if none of the fields is set. Errors are recorded in the reader. */
     static GuestSetup read(FieldReader in) {
-        String hostname = in.text("hostname", null, HOST_NAME, "a host name of at most 63 letters, digits, '.', '_' or '-'");
+        String hostname =
+                in.text("hostname", null, HOST_NAME, "a host name of at most 63 letters, digits, '.', '_' or '-'");
         Map<String, String> hosts = in.texts(
-                "hosts", MAX_HOSTS, HOST_NAME, HOST_ADDRESS, "expected an entry like 'name: 10.0.0.5' or 'name: host-gateway'");
+                "hosts",
+                MAX_HOSTS,
+                HOST_NAME,
+                HOST_ADDRESS,
+                "expected an entry like 'name: 10.0.0.5' or 'name: host-gateway'");
         List<String> dns = in.texts("dns", MAX_SERVERS, SERVER, "the IP address of a name server");
         Map<String, String> tmpfs = new LinkedHashMap<>();
-        for (String folder : in.texts("tmpfs", MAX_FOLDERS, FOLDER, "a mount point like /cache or /cache:size=64m,exec")) {
+        for (String folder :
+                in.texts("tmpfs", MAX_FOLDERS, FOLDER, "a mount point like /cache or /cache:size=64m,exec")) {
             String[] parts = folder.split(":", 2);
             tmpfs.put(parts[0], parts.length == 1 ? "" : parts[1]);
         }

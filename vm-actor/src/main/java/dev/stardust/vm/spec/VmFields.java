@@ -93,7 +93,8 @@ final class VmFields {
                 MAX_LABELS,
                 LABEL_KEY,
                 LABEL_VALUE,
-                "a label needs a key of at most 128 characters without spaces or '=', and a single-line" + " value of at most 255 characters");
+                "a label needs a key of at most 128 characters without spaces or '=', and a single-line"
+                        + " value of at most 255 characters");
         String spread = in.flag("spread", false) || rules.apart() ? deployment + "/" + name : spreadOfAll;
         Hypervisor hypervisor = Hypervisor.valueOf(
                 in.text("hypervisor", "auto", HYPERVISOR, "auto, kvm or qemu").toUpperCase(Locale.ROOT));
@@ -101,11 +102,16 @@ final class VmFields {
         requireNoneHidden(in, extras, workload.guest());
         SnapshotPolicy snapshots = SnapshotPolicy.read(in);
         if (snapshots != null && (!extras.folders().isEmpty() || boot.protocol() == BootSpec.Protocol.BIOS)) {
-            in.error("snapshots", "a VM with a host directory or 'boot: bios' cannot be snapshotted: remove 'snapshots'");
+            in.error(
+                    "snapshots",
+                    "a VM with a host directory or 'boot: bios' cannot be snapshotted: remove 'snapshots'");
         }
         in.finish();
         if (in.has("count") && name.length() + 1 + Integer.toString(count).length() > MAX_NAME_LENGTH) {
-            in.error("name", "the name is longer than " + MAX_NAME_LENGTH + " characters once the replica suffix -" + count + " is added");
+            in.error(
+                    "name",
+                    "the name is longer than " + MAX_NAME_LENGTH + " characters once the replica suffix -" + count
+                            + " is added");
         }
         if (name.isEmpty()) {
             return List.of();
@@ -141,7 +147,8 @@ final class VmFields {
                             extras.folders().stream().map(FolderMount::path))
                     .filter(path ->
                             guest.tmpfs().keySet().stream().anyMatch(tmpfs -> (path + "/").startsWith(tmpfs + "/")))
-                    .forEach(path -> in.error("tmpfs", "this tmpfs would hide the volume or host directory mounted at " + path));
+                    .forEach(path ->
+                            in.error("tmpfs", "this tmpfs would hide the volume or host directory mounted at " + path));
         }
     }
 
@@ -176,7 +183,10 @@ final class VmFields {
         }
         String isoEntry = in.text("isoEntry", null, ENTRY, "the number, title or id of an entry in the CD's boot menu");
         if (isoEntry != null && (!fromCd || bios)) {
-            in.error("isoEntry", "applies only when the kernel is taken from the CD: set 'cd', and remove 'kernel' and" + " 'boot: bios'");
+            in.error(
+                    "isoEntry",
+                    "applies only when the kernel is taken from the CD: set 'cd', and remove 'kernel' and"
+                            + " 'boot: bios'");
         }
         return new Boot(
                 kernel,
@@ -226,7 +236,9 @@ final class VmFields {
         if (image != null) {
             disks.add(new VmSpec.Disk(image, false, DiskLimit.NONE, size));
         } else if (size != null) {
-            in.error("diskSize", "applies to the disk created from 'image': set 'image', or set 'size' on an entry of 'disks'");
+            in.error(
+                    "diskSize",
+                    "applies to the disk created from 'image': set 'image', or set 'size' on an entry of 'disks'");
         }
         List<Node> more = in.list("disks", MAX_DISKS - disks.size());
         for (int i = 0; i < more.size(); i++) {

@@ -38,7 +38,9 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
                 VolumeMount volume = volume(fields);
                 path = volume.path();
                 if (many && !volume.readOnly()) {
-                    fields.error("readOnly", "replicas can share a volume only read-only: set 'readOnly: true', or remove 'count'");
+                    fields.error(
+                            "readOnly",
+                            "replicas can share a volume only read-only: set 'readOnly: true', or remove 'count'");
                 }
                 if (!names.add(volume.name()) && !volume.name().isEmpty()) {
                     fields.error("name", "this VM already mounts volume " + volume.name());
@@ -56,8 +58,7 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
         String folder = fields.requiredText("folder", ANY, "the path of a host directory");
         note(fields, "folder", folder.isEmpty() ? "" : FolderMount.wrongFolder(folder));
         if (fields.has("name")) {
-            fields.error(
-                    "name", "set either 'name' (a named volume) or 'folder' (a host directory), not both");
+            fields.error("name", "set either 'name' (a named volume) or 'folder' (a host directory), not both");
         }
         FolderMount mount = new FolderMount(folder, path(fields), fields.flag("readOnly", false));
         fields.finish();
@@ -78,7 +79,9 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
                 null,
                 replicated ? true : null);
         if (replicated && volume.readOnly()) {
-            fields.error("durability", "does not apply to a read-only mount: set 'durability' on the VM that writes to the volume");
+            fields.error(
+                    "durability",
+                    "does not apply to a read-only mount: set 'durability' on the VM that writes to the volume");
         }
         fields.finish();
         return volume;

@@ -62,14 +62,16 @@ public record VolumeMount(
         }
         return NAME.matcher(text).matches()
                 ? ""
-                : "a volume name must be 1 to 63 characters from a-z, 0-9, '_', '.' and '-', and start with a" + " letter or digit";
+                : "a volume name must be 1 to 63 characters from a-z, 0-9, '_', '.' and '-', and start with a"
+                        + " letter or digit";
     }
 
     /** Returns an error message for an invalid mount point, or an empty string. */
     public static String wrongPath(String text) {
         return isPath(text)
                 ? ""
-                : "a mount point must be an absolute path without '.', '..' or double slashes, and cannot be" + " / or lie in /proc, /sys, /dev or /run";
+                : "a mount point must be an absolute path without '.', '..' or double slashes, and cannot be"
+                        + " / or lie in /proc, /sys, /dev or /run";
     }
 
     private static boolean isPath(String text) {
@@ -89,7 +91,8 @@ public record VolumeMount(
         long mib = MemorySize.mib(text).orElse(0);
         return mib >= LEAST_SIZE_MIB && mib <= MOST_SIZE_MIB
                 ? ""
-                : "a volume size must be from " + LEAST_SIZE_MIB + "MiB to " + MOST_SIZE_MIB / MIB_PER_GIB + "GiB, written like 512MiB or 10GiB";
+                : "a volume size must be from " + LEAST_SIZE_MIB + "MiB to " + MOST_SIZE_MIB / MIB_PER_GIB
+                        + "GiB, written like 512MiB or 10GiB";
     }
 
     /** Parses a size that {@link #wrongSize} has accepted, in MiB. */

@@ -38,7 +38,12 @@ final class WorkloadFields {
                 in.texts("env", MAX_VARIABLES, VARIABLE, TEXT, "expected an environment variable like 'NAME: value'"),
                 in.text("workdir", null, PATH, "an absolute path in the guest"),
                 in.text("user", null, USER, "a user name or id in the guest"),
-                in.texts("secrets", MAX_SECRETS, SECRET, PATH, "expected a secret like 'name: /absolute/path/on/the/host'"),
+                in.texts(
+                        "secrets",
+                        MAX_SECRETS,
+                        SECRET,
+                        PATH,
+                        "expected a secret like 'name: /absolute/path/on/the/host'"),
                 in.flag("tty", false),
                 in.flag("stdin", false),
                 health(in),
@@ -62,7 +67,9 @@ final class WorkloadFields {
                         .filter(given -> given)
                         .count()
                 > 1) {
-            health.error(port > 0 ? "port" : "heartbeat", "a health check can have only one of 'command', 'port' and 'heartbeat'");
+            health.error(
+                    port > 0 ? "port" : "heartbeat",
+                    "a health check can have only one of 'command', 'port' and 'heartbeat'");
         }
         HealthCheck check = new HealthCheck(
                 command.isEmpty() ? List.of(HealthCheck.BUILT_IN, "--check", Integer.toString(port)) : command,

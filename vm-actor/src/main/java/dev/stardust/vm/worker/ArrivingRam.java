@@ -49,7 +49,8 @@ public final class ArrivingRam implements Arrival {
                         text(ArrivingFile.wanted(folder)),
                         once ? 1 : 0));
         if (arrival == 0) {
-            throw new IOException("cannot load the VM's memory lazily (" + Errno.text(Libc.errno()) + "): start the node with --lazy-from-mib off");
+            throw new IOException("cannot load the VM's memory lazily (" + Errno.text(Libc.errno())
+                    + "): start the node with --lazy-from-mib off");
         }
     }
 

@@ -73,7 +73,9 @@ public record CreateMachine(
     }
 
     static String checkedTag(String tag) {
-        require(tag == null || tag.length() <= MAX_TAG_LENGTH, "tag: must be at most " + MAX_TAG_LENGTH + " characters");
+        require(
+                tag == null || tag.length() <= MAX_TAG_LENGTH,
+                "tag: must be at most " + MAX_TAG_LENGTH + " characters");
         return tag == null ? "" : tag;
     }
 

@@ -46,8 +46,8 @@ final class Frames {
             }
             int length = buffer.getInt();
             if (length < 1 || length > MAX_LENGTH) {
-                throw new IOException(
-                        "invalid frame length: " + Integer.toUnsignedString(length) + " bytes, expected 1 to " + MAX_LENGTH);
+                throw new IOException("invalid frame length: " + Integer.toUnsignedString(length)
+                        + " bytes, expected 1 to " + MAX_LENGTH);
             }
             // The length is untrusted, so the array grows only as data arrives.
             byte[] frame = new byte[Math.min(length, BUFFER_LENGTH)];

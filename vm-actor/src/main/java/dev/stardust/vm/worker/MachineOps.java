@@ -105,7 +105,8 @@ final class MachineOps implements AutoCloseable {
             }
             WorkerOp extension = extensions.get(op);
             if (extension == null) {
-                throw new WorkerException(WorkerException.Code.UNKNOWN_OP, "this worker does not support the operation " + op);
+                throw new WorkerException(
+                        WorkerException.Code.UNKNOWN_OP, "this worker does not support the operation " + op);
             }
             Protocol.Extension request = fromTree(body, Protocol.Extension.class);
             return extension.handle(request.args(), table.get(request.vm(), request.epoch()), events);

@@ -28,16 +28,16 @@ record MachineParts(CreateMachine spec, DiskOpener opener, EventSink events, Res
 
     @Override
     public BlockBackend open(Path extents) throws IOException {
-        return opener.open(new DiskLayers(extents, null, 0, 0), true, events);
+        return opener.openLayers(new DiskLayers(extents, null, 0, 0), true, events::emit);
     }
 
     /** Opens the disks, in order. */
     List<BlockBackend> disks() throws IOException {
         List<BlockBackend> disks = new ArrayList<>();
         for (DiskFiles files : spec.disks()) {
-            VolumeBlockBackend disk = opener.open(files.layers(), files.readOnly(), events);
+            VolumeBlockBackend disk = opener.openLayers(files.layers(), files.readOnly(), events::emit);
             disks.add(opened.add(
-                    files.replicated() ? disk.replicated(Path.of(files.delta()).getParent(), events) : disk));
+                    files.replicated() ? disk.withOutbox(Path.of(files.delta()).getParent(), events::emit) : disk));
         }
         return disks;
     }

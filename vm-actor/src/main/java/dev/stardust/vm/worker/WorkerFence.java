@@ -33,7 +33,8 @@ final class WorkerFence {
         if (atNs == UNKNOWN || hasPassed(atNs)) {
             throw new WorkerException(
                     WorkerException.Code.CONFLICT,
-                    "its host has no valid cluster lease, so the VM may already run on another host: check" + " 'stardust cluster status'");
+                    "its host has no valid cluster lease, so the VM may already run on another host: check"
+                            + " 'stardust cluster status'");
         }
         return tell(worker);
     }

@@ -77,7 +77,8 @@ final class WorkerHandle {
         return failure.code() == WorkerException.Code.UNKNOWN_OP && speaks < Protocol.VERSION
                 ? new WorkerException(
                         failure.code(),
-                        "the VM was started by an older Stardust version that does not support this operation: stop" + " the VM and start it again",
+                        "the VM was started by an older Stardust version that does not support this operation: stop"
+                                + " the VM and start it again",
                         failure)
                 : failure;
     }

@@ -38,7 +38,8 @@ final class WorkerProcess {
     static Process spawn(WorkerSettings settings, Path folder, WorkerUse use) throws IOException {
         Path socket = folder.resolve(WorkerRuntime.SOCKET_NAME);
         if (socket.toString().getBytes(StandardCharsets.UTF_8).length > MAX_SOCKET_PATH_BYTES) {
-            throw new IOException("the socket path " + socket + " is longer than the Unix limit of " + MAX_SOCKET_PATH_BYTES + " bytes: choose a data directory with a shorter path");
+            throw new IOException("the socket path " + socket + " is longer than the Unix limit of "
+                    + MAX_SOCKET_PATH_BYTES + " bytes: choose a data directory with a shorter path");
         }
         Files.createDirectories(settings.workersDir());
         Files.createDirectory(folder, OwnerOnly.folder());

@@ -80,7 +80,9 @@ public final class WorkerRuntime {
     private static void warmUp() throws IOException {
         LocalStore.warmUp();
         if (STARTS_ONE.equals(System.getProperty(CONFINED))) {
-            log.info("QEMU machine type: {}", QemuSupport.find(Accelerator.TCG, false).machine());
+            log.info(
+                    "QEMU machine type: {}",
+                    QemuSupport.find(Accelerator.TCG, false).machine());
         }
     }
 

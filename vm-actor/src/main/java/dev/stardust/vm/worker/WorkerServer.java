@@ -142,7 +142,10 @@ final class WorkerServer implements AutoCloseable {
             if (protocol != Protocol.VERSION) {
                 throw new WorkerException(
                         WorkerException.Code.VERSION,
-                        "worker " + self.id() + " uses protocol version " + Protocol.VERSION + ", but the node uses " + protocol + ": stop the worker's VMs with the Stardust version that started them, or kill process " + self.pid());
+                        "worker " + self.id() + " uses protocol version " + Protocol.VERSION + ", but the node uses "
+                                + protocol
+                                + ": stop the worker's VMs with the Stardust version that started them, or kill process "
+                                + self.pid());
             }
             Protocol.Hello hello = WorkerCodec.fromTree(request.body(), Protocol.Hello.class);
             own(new Owner(hello.nodeId(), hello.clusterUuid()));

@@ -158,7 +158,10 @@ public final class Workers implements AutoCloseable {
         return call(() -> {
             WorkerSlot slot = slots.get(machine.workerId());
             if (slot == null || machines.containsKey(vm)) {
-                throw new WorkerException(WorkerException.Code.CONFLICT, "cannot rename " + machine.name() + " to VM " + vm + ": its worker has exited or the name is in use");
+                throw new WorkerException(
+                        WorkerException.Code.CONFLICT,
+                        "cannot rename " + machine.name() + " to VM " + vm
+                                + ": its worker has exited or the name is in use");
             }
             slot.creating++;
             return slot.handle
@@ -305,7 +308,8 @@ public final class Workers implements AutoCloseable {
         WorkerProcess.movedFrom(folder).ifPresent(before -> {
             throw new WorkerException(
                     WorkerException.Code.CONFLICT,
-                    "the data directory was moved while VMs still run from its old path " + before + ": move it back, and stop the VMs before you move it again");
+                    "the data directory was moved while VMs still run from its old path " + before
+                            + ": move it back, and stop the VMs before you move it again");
         });
         if (process.isEmpty()) {
             bury(folder, "the worker process died", false);

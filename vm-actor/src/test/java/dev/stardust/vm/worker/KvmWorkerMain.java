@@ -1,7 +1,6 @@
 package dev.stardust.vm.worker;
 
-import dev.stardust.vm.disk.BaseExport;
-import dev.stardust.vm.disk.DiskOps;
+import dev.stardust.vm.export.ExportOps;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
@@ -12,8 +11,8 @@ final class KvmWorkerMain {
 
     public static void main(String[] args) throws Exception {
         Map<String, WorkerOp> extensions = new HashMap<>(FakeWorkerMain.EXTENSIONS);
-        extensions.putAll(BaseExport.ops());
-        extensions.putAll(DiskOps.ops());
+        extensions.putAll(ExportOps.vmExport());
+        extensions.putAll(ExportOps.diskLayers());
         WorkerRuntime.run(Path.of(args[0]), extensions);
         System.exit(0);
     }

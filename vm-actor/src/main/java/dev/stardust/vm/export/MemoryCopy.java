@@ -1,4 +1,4 @@
-package dev.stardust.vm.disk;
+package dev.stardust.vm.export;
 
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.hypervisor.libc.Libc;

@@ -1,4 +1,4 @@
-package dev.stardust.vm.disk;
+package dev.stardust.vm.export;
 
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.memory.DirtyBitmap;

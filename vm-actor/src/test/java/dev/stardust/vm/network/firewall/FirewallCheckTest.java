@@ -12,13 +12,13 @@ import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
 
 /** With the rules that ufw 0.36.2 and firewalld 1.3.3 make on a fresh host, and what they add for the commands that are told. */
-class FirewallTest {
+class FirewallCheckTest {
     private static final String ALL =
             "the firewall of this host drops guests' requests for addresses, guests' requests for"
                     + " names, what guests send to other machines, what comes to ports that lead to guests; let it pass with: ";
 
     private static String file(String name) throws IOException {
-        try (InputStream in = FirewallTest.class.getResourceAsStream("/firewalls/" + name)) {
+        try (InputStream in = FirewallCheckTest.class.getResourceAsStream("/firewalls/" + name)) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);
         }
     }
@@ -34,9 +34,9 @@ class FirewallTest {
         assertEquals(
                 ALL + "ufw allow in on sdbr0 to any port 53,67 proto udp; ufw route allow in on sdbr0;"
                         + " ufw route allow out on sdbr0",
-                Firewall.ofNat("sdbr0", fresh(rules), ""));
-        assertEquals("", Firewall.ofNat("sdbr0", rules, ""));
-        assertTrue(Firewall.ofNat("sdbr07710", rules, "").contains("ufw allow in on sdbr07710 to"));
+                FirewallCheck.ofNat("sdbr0", fresh(rules), ""));
+        assertEquals("", FirewallCheck.ofNat("sdbr0", rules, ""));
+        assertTrue(FirewallCheck.ofNat("sdbr07710", rules, "").contains("ufw allow in on sdbr07710 to"));
     }
 
     @Test
@@ -46,8 +46,8 @@ class FirewallTest {
                 "the firewall of this host drops guests' requests for addresses, guests' requests for names, what guests"
                         + " send to other machines; let it pass with: firewall-cmd --permanent --zone=trusted"
                         + " --change-interface=sdbr0 && firewall-cmd --reload",
-                Firewall.ofNat("sdbr0", "", fresh(rules)));
-        assertEquals("", Firewall.ofNat("sdbr0", "", rules));
+                FirewallCheck.ofNat("sdbr0", "", fresh(rules)));
+        assertEquals("", FirewallCheck.ofNat("sdbr0", "", rules));
     }
 
     @Test
@@ -68,9 +68,9 @@ class FirewallTest {
                 "the firewall of this host drops what guests send to other machines, what comes to ports that lead to"
                         + " guests; let it pass with: iptables -I DOCKER-USER -i sdbr0 -j ACCEPT; iptables -I DOCKER-USER"
                         + " -o sdbr0 -j ACCEPT",
-                Firewall.ofNat("sdbr0", docker.formatted(""), ""));
+                FirewallCheck.ofNat("sdbr0", docker.formatted(""), ""));
         String mended = "-A DOCKER-USER -o sdbr0 -j ACCEPT\n-A DOCKER-USER -i sdbr0 -j ACCEPT\n";
-        assertEquals("", Firewall.ofNat("sdbr0", docker.formatted(mended), ""));
+        assertEquals("", FirewallCheck.ofNat("sdbr0", docker.formatted(mended), ""));
     }
 
     @Test
@@ -80,14 +80,14 @@ class FirewallTest {
         String rule =
                 ", {\"rule\": {\"family\": \"inet\", \"table\": \"filter\", \"chain\": \"input\", \"expr\": [{\"match\":"
                         + " {\"op\": \"%s\", \"left\": {\"meta\": {\"key\": \"iifname\"}}, \"right\": \"%s\"}}, {\"accept\": null}]}}";
-        assertTrue(Firewall.ofNat("sdbr0", "", chain + rule.formatted("==", "eth0") + "]}")
+        assertTrue(FirewallCheck.ofNat("sdbr0", "", chain + rule.formatted("==", "eth0") + "]}")
                 .endsWith("nft insert rule inet filter input iifname sdbr0 udp dport '{ 53, 67 }' accept"));
-        assertEquals("", Firewall.ofNat("sdbr0", "", chain + rule.formatted("==", "sdbr*") + "]}"));
-        assertEquals("", Firewall.ofNat("sdbr0", "", chain + rule.formatted("!=", "eth0") + "]}"));
+        assertEquals("", FirewallCheck.ofNat("sdbr0", "", chain + rule.formatted("==", "sdbr*") + "]}"));
+        assertEquals("", FirewallCheck.ofNat("sdbr0", "", chain + rule.formatted("!=", "eth0") + "]}"));
         assertEquals(
                 "the firewall of this host drops guests' requests for names; let it pass with: iptables -I INPUT -i sdbr0"
                         + " -p udp -m multiport --dports 53,67 -j ACCEPT",
-                Firewall.ofNat(
+                FirewallCheck.ofNat(
                         "sdbr0",
                         "*filter\n:INPUT ACCEPT [0:0]\n-A INPUT -i eth0 -j DROP\n-A INPUT -p tcp -m tcp --tcp-flags"
                                 + " SYN,ACK SYN -j DROP\n-A INPUT ! -i lo -p udp -m udp --dport 50:60 -m comment --comment \"a -j b\""
@@ -100,18 +100,19 @@ class FirewallTest {
         assertEquals(
                 "the firewall of this host drops what neighbours on the bridge br0 send each other; let it pass with:"
                         + " ufw route allow in on br0",
-                Firewall.ofBridge("br0", file("ufw.rules"), ""));
-        assertEquals("", Firewall.ofBridge("sdbr0", file("ufw.rules"), ""));
+                FirewallCheck.ofBridge("br0", file("ufw.rules"), ""));
+        assertEquals("", FirewallCheck.ofBridge("sdbr0", file("ufw.rules"), ""));
     }
 
     @Test
     void noRulesAreNoComplaint() {
-        assertEquals("", Firewall.ofNat("sdbr0", "", ""));
-        assertEquals("", Firewall.ofNat("sdbr0", "*nat\n:INPUT DROP [0:0]\n", "{\"nftables\": [{\"metainfo\": {}}]}"));
+        assertEquals("", FirewallCheck.ofNat("sdbr0", "", ""));
+        assertEquals(
+                "", FirewallCheck.ofNat("sdbr0", "*nat\n:INPUT DROP [0:0]\n", "{\"nftables\": [{\"metainfo\": {}}]}"));
     }
 
     @Property(tries = 500, seed = "1")
     void anyTextIsRead(@ForAll String one, @ForAll String other) {
-        Firewall.ofNat("sdbr0", "*filter\n:INPUT DROP\n-A INPUT " + one, other);
+        FirewallCheck.ofNat("sdbr0", "*filter\n:INPUT DROP\n-A INPUT " + one, other);
     }
 }

@@ -1,0 +1,21 @@
+package dev.stardust.vm.export;
+
+import dev.stardust.vm.disk.BaseExport;
+import dev.stardust.vm.disk.DiskOps;
+import dev.stardust.vm.worker.WorkerOp;
+import java.util.Map;
+
+/** Creates the worker operations that capture a VM's memory and disks. Internal: not part of the supported API. */
+public final class ExportOps {
+    private ExportOps() {}
+
+    /** Returns the operations that {@link BaseExport} names, for one worker. */
+    public static Map<String, WorkerOp> vmExport() {
+        return VmExport.ops();
+    }
+
+    /** Returns the operations that {@link DiskOps} names. */
+    public static Map<String, WorkerOp> diskLayers() {
+        return DiskLayerOps.ops();
+    }
+}

@@ -1,0 +1,96 @@
+package dev.stardust.vm.network.firewall;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Function;
+
+/**
+ * Checks whether the host's firewall drops traffic that guests need, and suggests the commands that allow it. It only
+ * reads the rules and never changes them. Internal: not part of the supported API.
+ */
+public final class FirewallCheck {
+    private static final String FIREWALLD = "inet firewalld";
+    private static final List<String> LIST_IPTABLES = List.of("iptables-save");
+    private static final List<String> LIST_NFTABLES = List.of("nft", "--json", "list", "ruleset");
+
+    private final String bridge;
+    private final List<Map<String, Chain>> tables = new ArrayList<>();
+
+    private FirewallCheck(String bridge, String iptables, String nftables) {
+        this.bridge = bridge;
+        tables.add(Iptables.read(iptables));
+        tables.addAll(Nftables.read(nftables));
+    }
+
+    /**
+     * Checks the traffic of guests behind NAT.
+     *
+     * @param bridge the guests' bridge, which need not exist yet
+     * @param output runs a command and returns its output, or an empty string if it fails
+     * @return the problem and the commands that fix it; empty if nothing is dropped or the rules cannot be read
+     */
+    public static String ofNat(String bridge, Function<List<String>, String> output) {
+        return ofNat(bridge, output.apply(LIST_IPTABLES), output.apply(LIST_NFTABLES));
+    }
+
+    /** Checks the traffic between guests on an existing host bridge, which the firewall sees with br_netfilter. */
+    public static String ofBridge(String bridge, Function<List<String>, String> output) {
+        return ofBridge(bridge, output.apply(LIST_IPTABLES), output.apply(LIST_NFTABLES));
+    }
+
+    static String ofNat(String bridge, String iptables, String nftables) {
+        Map<String, Packet> packets = new LinkedHashMap<>();
+        packets.put("DHCP requests from guests", Packet.dhcp(bridge));
+        packets.put("DNS requests from guests", Packet.dns(bridge));
+        packets.put("outgoing traffic from guests", Packet.outward(bridge));
+        packets.put("traffic to published ports", Packet.inward(bridge));
+        return new FirewallCheck(bridge, iptables, nftables).check(packets);
+    }
+
+    static String ofBridge(String bridge, String iptables, String nftables) {
+        return new FirewallCheck(bridge, iptables, nftables)
+                .check(Map.of("traffic between machines on the bridge " + bridge, Packet.between(bridge)));
+    }
+
+    private String check(Map<String, Packet> packets) {
+        Set<String> dropped = new LinkedHashSet<>();
+        Set<String> commands = new TreeSet<>();
+        packets.forEach((what, packet) -> tables.forEach(table -> table.values().stream()
+                .filter(chain -> chain.hook().equals(packet.hook()) && chain.drops(packet, table))
+                .forEach(chain -> {
+                    dropped.add(what);
+                    commands.add(command(packet, chain, table.keySet()));
+                })));
+        return dropped.isEmpty()
+                ? ""
+                : "the firewall of this host drops " + String.join(", ", dropped) + "; allow this traffic with: "
+                        + String.join("; ", commands);
+    }
+
+    private String command(Packet packet, Chain chain, Set<String> names) {
+        // Allowing all traffic to the bridge is safe: our own rules admit only replies and published ports.
+        String way = packet.in().equals(bridge) ? "in" : "out";
+        boolean input = packet.hook().equals("input");
+        if (chain.table().equals(FIREWALLD)) {
+            return "firewall-cmd --permanent --zone=trusted --change-interface=" + bridge + " && firewall-cmd --reload";
+        }
+        if (!chain.table().isEmpty()) {
+            return "nft insert rule " + chain.table() + " " + chain.name() + " " + way.charAt(0) + "ifname " + bridge
+                    + (input ? " udp dport '{ 53, 67 }'" : "") + " accept";
+        }
+        if (names.stream().anyMatch(name -> name.startsWith("ufw-"))) {
+            return input
+                    ? "ufw allow in on " + bridge + " to any port 53,67 proto udp"
+                    : "ufw route allow " + way + " on " + bridge;
+        }
+        // Docker evaluates DOCKER-USER first and never modifies it.
+        boolean docker = !input && names.contains("DOCKER-USER");
+        return "iptables -I " + (docker ? "DOCKER-USER" : chain.name()) + " -" + way.charAt(0) + " " + bridge
+                + (input ? " -p udp -m multiport --dports 53,67" : "") + " -j ACCEPT";
+    }
+}
