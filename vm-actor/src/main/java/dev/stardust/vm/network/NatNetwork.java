@@ -44,9 +44,8 @@ final class NatNetwork {
         String bridge = settings.bridge();
         boolean present = bridges.has(bridge);
         if (present && !isOurs(bridges.link(bridge))) {
-            throw new NetworkException("a bridge named " + bridge
-                    + " exists, but this node did not create it: configure another bridge name for the node, or"
-                    + " remove the bridge with 'ip link delete " + bridge + "'");
+            throw new NetworkException("a bridge named " + bridge + " exists, but this node did not create it:"
+                    + " if no other node uses it, remove it with 'ip link delete " + bridge + "'");
         }
         if (!present) {
             runner.run("ip", "link", "add", "name", bridge, "address", GATEWAY_MAC, "type", "bridge");

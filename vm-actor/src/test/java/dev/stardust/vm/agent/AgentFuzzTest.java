@@ -36,7 +36,7 @@ final class AgentFuzzTest {
 
     /** The agent, built to notice every wrong access to memory, as somebody who can do nothing to this host. */
     @Test
-    void anAgentThatGetsNonsenseServesTheNextConnection() throws Exception {
+    void agentServesNextConnectionAfterMalformedInput() throws Exception {
         long seed = System.nanoTime();
         System.out.println("AgentFuzzTest: seed " + seed);
         Random random = new Random(seed);
@@ -145,7 +145,7 @@ final class AgentFuzzTest {
     }
 
     @Property(tries = 300, seed = "1")
-    void fieldsComeBackAsTheyWereAndDamagedOnesAreReadOrRefused(@ForAll long seed) throws IOException {
+    void fieldsRoundTripAndDamagedFieldsAreParsedOrRejected(@ForAll long seed) throws IOException {
         Random random = new Random(seed);
         AgentFields fields = new AgentFields();
         List<AgentFields.Field> expected = new ArrayList<>();
@@ -176,7 +176,7 @@ final class AgentFuzzTest {
 
     /** A guest that answers whatever it likes: all that was asked of it ends, and nothing else happens. */
     @Test
-    void aGuestThatSendsNonsenseEndsItsConnectionAtMost() throws Exception {
+    void malformedGuestDataAtMostClosesTheConnection() throws Exception {
         long seed = System.nanoTime();
         System.out.println("AgentFuzzTest: seed " + seed);
         Random random = new Random(seed);

@@ -121,7 +121,7 @@ final class AgentParsersTest {
     }
 
     @Test
-    void anAnswerTellsAllThatIsNeeded() throws Exception {
+    void parsesAllFieldsOfADhcpReply() throws Exception {
         String rest = " 0a000210/24 via 0a000202 by 0a000202 for 86400: 0a000203 0a000204";
         assertEquals(OFFER + rest, parsed("p", good(OFFER)));
         assertEquals(ACK + rest, parsed("p", good(ACK)));
@@ -131,7 +131,7 @@ final class AgentParsersTest {
     }
 
     @Test
-    void whatNoMachineCanUseIsNoAnswer() throws Exception {
+    void rejectsUnusableDhcpReplies() throws Exception {
         byte[] server = address(54, SERVER);
         for (int address : new int[] {0, -1, 0x7f000001, 0xe0000001, 0x00000005}) {
             assertEquals("none", parsed("p", packet(ACK, address, server)), Integer.toHexString(address));
@@ -152,7 +152,7 @@ final class AgentParsersTest {
     }
 
     @Test
-    void noPacketAndNoDiskMakesTheParsersFall() throws Exception {
+    void parsersNeverCrashOnArbitraryInput() throws Exception {
         long seed = System.nanoTime();
         System.out.println("AgentParsersTest: seed " + seed);
         Random random = new Random(seed);

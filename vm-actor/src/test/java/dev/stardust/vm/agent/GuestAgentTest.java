@@ -92,7 +92,7 @@ final class GuestAgentTest {
     }
 
     @Test
-    void aCommandReadsWritesAndEndsWithItsCode() throws Exception {
+    void commandUsesStdioAndReportsItsExitCode() throws Exception {
         Collected said = new Collected(true);
         Execution cat = started(
                 GuestCommand.of("sh", "-c", "echo before; cat; echo wrong >&2; exit 7")
@@ -110,7 +110,7 @@ final class GuestAgentTest {
     }
 
     @Test
-    void itsEnvironmentFolderAndUserAreAsAskedFor() throws Exception {
+    void commandGetsRequestedEnvironmentDirectoryAndUser() throws Exception {
         Collected said = new Collected(true);
         GuestCommand command = new GuestCommand(
                 List.of("sh", "-c", "echo $HOME; pwd; id -u; id -g; env | grep -c ."),
@@ -136,7 +136,7 @@ final class GuestAgentTest {
     }
 
     @Test
-    void aTerminalHasASizeThatChanges() throws Exception {
+    void terminalCanBeResized() throws Exception {
         Collected said = new Collected(true);
         GuestCommand.TerminalSize size = new GuestCommand.TerminalSize(91, 33);
         Execution shell = started(
@@ -157,7 +157,7 @@ final class GuestAgentTest {
     }
 
     @Test
-    void controlCAtATerminalEndsWhatRunsThere() throws Exception {
+    void controlCInterruptsTheTerminalsCommand() throws Exception {
         Collected said = new Collected(true);
         Execution sleep = started(
                 new GuestCommand(
@@ -174,7 +174,7 @@ final class GuestAgentTest {
     }
 
     @Test
-    void signalsReachItAndWhatItStarted() throws Exception {
+    void signalsReachTheCommandAndItsChildren() throws Exception {
         Collected said = new Collected(true);
         Execution shell = started(GuestCommand.of("sh", "-c", "sleep 1000 & echo $!; wait"), said);
         until("its child is told", () -> said.text().endsWith("\n"));
@@ -197,7 +197,7 @@ final class GuestAgentTest {
     }
 
     @Test
-    void manyRunAtOnceAndOneWhoseOutputNobodyTakesHoldsUpNoOther() throws Exception {
+    void unconsumedOutputDoesNotBlockOtherCommands() throws Exception {
         Collected stuck = new Collected(false);
         Execution endless = started(GuestCommand.of("cat", "/dev/zero"), stuck);
         List<Execution> all = new ArrayList<>();
@@ -217,7 +217,7 @@ final class GuestAgentTest {
     }
 
     @Test
-    void whatCannotBeStartedSaysWhy() throws Exception {
+    void startFailuresReportTheirCause() throws Exception {
         AgentException missing = assertThrows(
                 AgentException.class, () -> started(GuestCommand.of("no-such-program"), new Collected(true)));
         assertEquals(AgentException.NOT_FOUND, missing.errno());
@@ -274,7 +274,7 @@ final class GuestAgentTest {
     }
 
     @Test
-    void filesGoBothWaysWithTheirHolesAndPermissions() throws Exception {
+    void copiesPreserveHolesAndPermissionsInBothDirections() throws Exception {
         Path source = sparse("source", 1);
         Path inGuest = dir.resolve("in-guest");
         assertEquals(80 << 20, await(agent.upload(source, inGuest.toString(), io)));
@@ -296,7 +296,7 @@ final class GuestAgentTest {
     }
 
     @Test
-    void copiesThatBrokeOffGoOnUnlessTheFileHasChanged() throws Exception {
+    void interruptedCopiesResumeUnlessTheFileChanged() throws Exception {
         Path source = sparse("source", 2);
         long modifiedMs = Files.getLastModifiedTime(source).toMillis();
         // As if 600,000 bytes had come over before, of which one is wrong: it stays, for these are not sent again.
@@ -323,13 +323,13 @@ final class GuestAgentTest {
     }
 
     @Test
-    void filesThatCannotBeCopiedSayWhyAndLeaveNothing() throws Exception {
+    void failedCopiesReportTheirCauseAndLeaveNoFiles() throws Exception {
         AgentException missing = assertThrows(
                 AgentException.class, () -> await(agent.download("/no/such/file", dir.resolve("target"), io)));
         assertEquals(AgentException.NOT_FOUND, missing.errno());
         assertTrue(assertThrows(AgentException.class, () -> await(agent.download("/", dir.resolve("target"), io)))
                 .getMessage()
-                .contains("no regular file"));
+                .contains("not a regular file"));
         Path source = sparse("source", 3);
         assertThrows(AgentException.class, () -> await(agent.upload(source, "/no/such/folder/file", io)));
         assertFalse(Files.exists(dir.resolve("target")));
@@ -337,7 +337,7 @@ final class GuestAgentTest {
     }
 
     @Test
-    void metricsTellWhatTheGuestUses() throws Exception {
+    void metricsReportGuestResourceUse() throws Exception {
         SortedMap<String, Long> metrics = await(agent.metrics());
         for (String name : List.of(
                 "memory_total_bytes",
@@ -358,7 +358,7 @@ final class GuestAgentTest {
     }
 
     @Test
-    void anAgentOfAnotherVersionIsToldOf() throws Exception {
+    void reportsProtocolVersionMismatch() throws Exception {
         agent.close();
         try (SocketChannel channel = process.open()) {
             channel.write(java.nio.ByteBuffer.wrap(new AgentFrame(

@@ -33,7 +33,7 @@ final class SetUpTest {
     }
 
     @Test
-    void namesServersAndMemoryAreThereAndTheRootIsReadOnlyWhileOthersLinesStay() throws Exception {
+    void appliesHostsDnsTmpfsAndReadOnlyRootAndKeepsExistingEntries() throws Exception {
         Path program = TestAgent.copy(dir);
         Path etc = Files.createDirectories(dir.resolve("etc"));
         Files.writeString(etc.resolve("hosts"), "127.0.0.1 localhost\n10.9.9.9 gone # stardust\n10.0.0.1 mine");

@@ -91,7 +91,7 @@ final class WorkloadTest {
     }
 
     @Test
-    void thereIsOneABootAndItsEndIsKept() throws Exception {
+    void startsOncePerBootAndKeepsItsExitStatus() throws Exception {
         assertEquals(new WorkloadStatus(WorkloadStatus.State.NONE, 0, null), await(agent.workloadStatus()));
         assertThrows(AgentException.class, () -> await(agent.attach(new Collected(true))));
         assertEquals(
@@ -114,7 +114,7 @@ final class WorkloadTest {
     }
 
     @Test
-    void whoAttachesGetsAllFromTheStartAndMayWriteAndSignal() throws Exception {
+    void attachedClientGetsEarlierOutputAndCanWriteAndSignal() throws Exception {
         await(agent.startWorkload(
                 shell("echo begun; echo wrong >&2; read line; echo $line; trap 'echo caught; exit 9' TERM; echo up;"
                                 + " while :; do sleep 0.02; done")
@@ -139,7 +139,7 @@ final class WorkloadTest {
     }
 
     @Test
-    void itOutlivesTheConnectionAndOfMuchOutputTheLastIsKept() throws Exception {
+    void outlivesTheConnectionAndKeepsRecentOutput() throws Exception {
         await(agent.startWorkload(shell("i=0; while [ $i -lt 30000 ]; do echo line $i; i=$((i+1)); done"), Map.of()));
         agent.close();
         agent = process.connect();
@@ -152,7 +152,7 @@ final class WorkloadTest {
     }
 
     @Test
-    void whoIsAttachedLosesNothingAndHoldsItUpUntilHeConsumesOrLeaves() throws Exception {
+    void attachedClientBlocksOutputUntilItConsumesOrDetaches() throws Exception {
         await(agent.startWorkload(
                 shell("read line; head -c 2000000 /dev/zero; echo; read line").withInput(), Map.of()));
         Collected slow = new Collected(false);
@@ -170,7 +170,7 @@ final class WorkloadTest {
     }
 
     @Test
-    void atATerminalItHasASizeAndTheConsoleStaysQuiet() throws Exception {
+    void terminalHasASizeAndBypassesTheConsole() throws Exception {
         GuestCommand command = new GuestCommand(
                 List.of("sh", "-c", "stty size; read line; stty size"),
                 Map.of(),
@@ -190,7 +190,7 @@ final class WorkloadTest {
     }
 
     @Test
-    void secretsAreFilesThatOnlyItMayRead() throws Exception {
+    void secretsAreReadableOnlyByTheWorkloadsUser() throws Exception {
         byte[] bytes = {0, 1, (byte) 0xff, '\n'};
         await(agent.startWorkload(shell("true"), Map.of("a", bytes, "b", new byte[0])));
         Path secret = dir.resolve("secrets/a");
@@ -200,7 +200,7 @@ final class WorkloadTest {
     }
 
     @Test
-    void aSecretsNameLeadsNowhereElse() throws Exception {
+    void secretNamesCannotEscapeTheirDirectory() throws Exception {
         for (String name : List.of("../a", "", ".", "..", "/etc/a", "a".repeat(300))) {
             assertThrows(
                     AgentException.class,
@@ -218,7 +218,7 @@ final class WorkloadTest {
     }
 
     @Test
-    void aVolumeHasADiskOfThisMachineAndAFolderThatIsNotTheSystems() {
+    void mountNeedsAnExistingDiskAndANonSystemPath() {
         for (String path : List.of(
                 "", "data", "/", "/a//b", "/a/", "/a/../b", "/./a", "/proc", "/sys/x", "/dev", "/run/secrets")) {
             assertEquals(EINVAL, mountFails("vol-0", path).errno(), path);

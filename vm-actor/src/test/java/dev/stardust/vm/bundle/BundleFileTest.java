@@ -61,7 +61,7 @@ class BundleFileTest {
     }
 
     @Property(tries = 20, seed = "42")
-    void whatIsPackedComesOut(@ForAll @IntRange(max = 12) int count, @ForAll long seed) throws IOException {
+    void packedVmRoundTrips(@ForAll @IntRange(max = 12) int count, @ForAll long seed) throws IOException {
         BundleSample one = new BundleSample();
         Path packed = Files.createTempFile("bundle-", ".smolmachine");
         try {
@@ -76,7 +76,7 @@ class BundleFileTest {
 
     /** Of which the state is one chunk. */
     @Test
-    void aVmOfKvmComesOutToo() throws IOException {
+    void packedKvmVmRoundTrips() throws IOException {
         ChunkId state = cluster.put(new byte[] {1, 2, 3});
         ResolvedSpec ofKvm =
                 vm.saved(vm.disks(), List.of(), vm.memory(), state.hex()).on(Hypervisor.KVM);
@@ -85,7 +85,7 @@ class BundleFileTest {
     }
 
     @Test
-    void aFileIsItsOwnersAloneAndSaysNothingOfTheHostItCameFrom() throws IOException {
+    void bundleIsOwnerOnlyAndContainsNoHostDetails() throws IOException {
         cluster.pack(file, vm, null, null);
         assertEquals("rw-------", PosixFilePermissions.toString(Files.getPosixFilePermissions(file)));
         assertArrayEquals(new String[] {"web.smolmachine"}, folder.toFile().list());
@@ -100,7 +100,7 @@ class BundleFileTest {
     }
 
     @Test
-    void whatCannotBePackedLeavesTheOldFile() throws IOException {
+    void failedPackKeepsTheExistingFile() throws IOException {
         cluster.pack(file, vm, null, null);
         byte[] before = Files.readAllBytes(file);
         cluster.chunks.remove(ChunkId.ofHex(vm.memory()));
@@ -110,18 +110,18 @@ class BundleFileTest {
     }
 
     @Test
-    void encryptedItHasNothingInClearAndTakesItsPassword() throws IOException {
+    void encryptedBundleHasNoPlaintextAndNeedsItsPassword() throws IOException {
         cluster.pack(file, vm, BundleSample.PASSWORD, null);
         assertFalse(Files.readString(file, StandardCharsets.ISO_8859_1).contains("serve"));
         assertEquals(
                 cluster.chunks.keySet(),
                 unpacked(file, BundleSample.PASSWORD).chunks.keySet());
-        refused("is not the password", () -> unpacked(file, "another one".toCharArray()));
-        refused("is encrypted: give its password", () -> unpacked(file, null));
+        refused("wrong password", () -> unpacked(file, "another one".toCharArray()));
+        refused("is encrypted: provide its password", () -> unpacked(file, null));
     }
 
     @Test
-    void whoSignedItIsKnownByTheirKey() throws IOException {
+    void signerIsIdentifiedByPublicKey() throws IOException {
         SigningKey alice = SigningKey.make(folder.resolve("alice"), "alice");
         SigningKey bob = SigningKey.make(folder.resolve("bob"), "bob");
         cluster.pack(file, vm, null, alice);
@@ -135,7 +135,8 @@ class BundleFileTest {
                 new Footer(footer.contentsBytes(), footer.root(), bob.signer().keyBytes(), footer.signature()).bytes();
         System.arraycopy(bobs, 0, forged, forged.length - bobs.length, bobs.length);
         Files.write(file, forged);
-        refused("is forged", () -> BundleFile.open(file).close());
+        refused("is invalid: it was not made by the key", () -> BundleFile.open(file)
+                .close());
     }
 
     @Test
@@ -154,7 +155,7 @@ class BundleFileTest {
             assertThrows(BundleException.class, () -> unpacked(file, null), "length " + length);
         }
         Files.write(file, Arrays.copyOf(good, good.length + 1));
-        refused("more behind its end", () -> unpacked(file, null));
+        refused("extra bytes at its end", () -> unpacked(file, null));
     }
 
     /** A file whose maker reckoned all checksums right. */
@@ -201,21 +202,21 @@ class BundleFileTest {
         for (int length : new int[] {-1, Integer.MIN_VALUE, Integer.MAX_VALUE, json.length() + 1}) {
             byte[] contents = contents(length, json);
             write(Header.PLAIN, contents.length, contents);
-            refused("the length of the configuration", () -> unpacked(file, null));
+            refused("the configuration length", () -> unpacked(file, null));
         }
         byte[] more = contents(json.length(), json, entry(ChunkId.ZERO, 65_536, 65_536));
         write(Header.PLAIN, more.length, more);
         refused("a length in the index", () -> unpacked(file, null));
         byte[] twice = contents(json.length(), json, entry(ChunkId.ZERO, 1, 1), entry(ChunkId.ZERO, 1, 1));
         write(Header.PLAIN, twice.length, new byte[2], twice);
-        refused("which is there twice", () -> unpacked(file, null));
+        refused("duplicate entry", () -> unpacked(file, null));
         write(new Header(Integer.MAX_VALUE, new byte[32]), more.length, more);
-        refused("rounds of its password's hash", () -> unpacked(file, BundleSample.PASSWORD));
+        refused("rounds of password hashing", () -> unpacked(file, BundleSample.PASSWORD));
     }
 
     /** What the first release wrote; whoever changes the format adds a file of the new version, and leaves these alone. */
     @Test
-    void filesOfVersionOneAreReadForEver() throws IOException {
+    void readsVersionOneBundles() throws IOException {
         Path golden = Path.of("src/test/resources/bundles");
         List<Signer> alice = Signer.read(golden.resolve("alice.pub"));
         for (String name : List.of("v1-signed.smolmachine", "v1-encrypted.smolmachine")) {
@@ -244,17 +245,17 @@ class BundleFileTest {
     }
 
     @Test
-    void whatIsNotInItIsTakenFromNowhereElse() throws IOException {
+    void missingChunksAreNotTakenFromElsewhere() throws IOException {
         String json = PackedVm.of(vm, "", false).json();
         byte[] empty = contents(json.length(), json);
         write(Header.PLAIN, empty.length, empty);
-        refused("lacks a part of its VM", () -> unpacked(file, null));
+        refused("part of its VM is missing", () -> unpacked(file, null));
     }
 
     /** Three small pieces that name one another say that a disk has billions of extents. */
     @Test
     @Timeout(20)
-    void aDiskThatIsEndlessIsRefused() throws IOException {
+    void rejectsAnOversizedDisk() throws IOException {
         byte[] chunk = {1};
         ChunkId below = cluster.put(chunk);
         long covered = 1;

@@ -28,20 +28,20 @@ class PackedVmTest {
     }
 
     @Test
-    void whatIsWrittenIsRead() throws IOException {
+    void textFormRoundTrips() throws IOException {
         PackedVm packed = PackedVm.of(vm, "2026", false);
         assertEquals(packed, PackedVm.ofJson(packed.json(), "x"));
     }
 
     @Test
-    void disksAloneBootOnAnyHypervisor() {
+    void diskOnlyBundleBootsOnAnyHypervisor() {
         PackedVm packed = PackedVm.of(vm, "2026", true);
         assertNull(packed.vm().state());
         assertEquals(Hypervisor.AUTO, packed.vm().hypervisor());
     }
 
     @Test
-    void filesOfTheHostStayThere() {
+    void hostFilesAreNotReferenced() {
         ResolvedSpec kernel = new ResolvedSpec(
                 "web",
                 64,
@@ -80,7 +80,7 @@ class PackedVmTest {
                 "\"mtu\":1500|\"mtu\":-1",
                 "\"vm\":|\"wm\":",
             })
-    void whatPackDoesNotWriteIsRefused(String said, String instead) {
+    void rejectsDescriptionsThatPackWouldNotWrite(String said, String instead) {
         // As an older or a newer version might write it, with what is missing.
         String json = Json.write(Map.of(
                         "made", "", "vm", Json.tree(PackedVm.of(vm, "", false).vm())))
@@ -89,7 +89,7 @@ class PackedVmTest {
         String why = assertThrows(
                         BundleException.class, () -> PackedVm.ofJson(json.replace(said, instead), "web.smolmachine"))
                 .getMessage();
-        assertTrue(why.contains("nothing that 'stardust pack' writes"), why);
+        assertTrue(why.contains("was not written by 'stardust pack'"), why);
     }
 
     @Test

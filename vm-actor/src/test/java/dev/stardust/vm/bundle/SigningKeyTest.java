@@ -18,7 +18,7 @@ class SigningKeyTest {
     private Path folder;
 
     @Test
-    void aKeyIsItsOwnersAloneAndOthersHaveItsLine() throws IOException {
+    void privateKeyIsOwnerOnlyAndPublicKeyIsWrittenBesideIt() throws IOException {
         Path file = folder.resolve("alice");
         SigningKey made = SigningKey.make(file, "alice");
         assertEquals("rw-------", PosixFilePermissions.toString(Files.getPosixFilePermissions(file)));
@@ -30,29 +30,29 @@ class SigningKeyTest {
     }
 
     @Test
-    void whomOneTrustsIsALineEach() throws IOException {
+    void readsOneTrustedSignerPerLine() throws IOException {
         Path file = folder.resolve("trusted-signers");
         assertEquals(List.of(), Signer.read(file), "nobody while there is no file");
         SigningKey alice = SigningKey.make(folder.resolve("alice"), "alice");
         Files.writeString(file, "# friends\n\n" + alice.signer().line() + "\n");
         assertEquals(List.of(alice.signer()), Signer.read(file));
         Files.writeString(file, "alice\n");
-        refused("a line that is no signer", () -> Signer.read(file));
+        refused("has an invalid line", () -> Signer.read(file));
     }
 
     @Test
-    void whatIsNoKeyIsRefusedInWords() throws IOException {
+    void rejectsInvalidKeyFilesWithAReason() throws IOException {
         Path file = folder.resolve("alice");
         SigningKey.make(file, "alice");
         SigningKey.make(folder.resolve("bob"), "bob");
-        refused("not its .pub", () -> SigningKey.read(folder.resolve("alice.pub")));
+        refused("not the .pub file", () -> SigningKey.read(folder.resolve("alice.pub")));
         List<String> lines = Files.readAllLines(file);
         Files.write(
                 file,
                 List.of(
                         lines.get(1),
                         Files.readAllLines(folder.resolve("bob.pub")).get(0)));
-        refused("do not belong together", () -> SigningKey.read(file));
+        refused("do not match", () -> SigningKey.read(file));
         Files.write(file, List.of(lines.get(1).substring(0, 40), lines.get(2)));
         refused("is damaged", () -> SigningKey.read(file));
         assertThrows(BundleException.class, () -> SigningKey.make(folder.resolve("x"), "two words"));

@@ -88,13 +88,13 @@ class WebBundleTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"good", "302", "stingy", "broken"})
-    void allComesInFewRequests(String how) throws IOException {
+    void readsTheBundleInFewRequests(String how) throws IOException {
         assertEquals(cluster.chunks.keySet(), unpacked(how).chunks.keySet());
         assertTrue(requests.get() < cluster.chunks.size() / 3, requests + " requests");
     }
 
     @Test
-    void whatIsInItIsKnownWithoutItsChunks() throws IOException {
+    void readsTheDescriptionWithoutFetchingChunks() throws IOException {
         try (BundleFile bundle = BundleFile.open(address("good"))) {
             assertEquals("web", bundle.contents(null).vm().name());
         }
@@ -103,16 +103,16 @@ class WebBundleTest {
 
     @ParameterizedTest
     @CsvSource({
-        "200,sends no parts",
-        "404,answers 404",
+        "200,does not support range requests",
+        "404,returned HTTP 404",
         "307,only HTTPS is followed",
-        "308,on and on",
+        "308,redirects too many times",
         "503,try again later",
-        "elsewhere,other parts",
-        "replaced,was replaced",
+        "elsewhere,wrong byte range",
+        "replaced,changed on the server",
         "flipped,is damaged"
     })
-    void whatIsWrongIsToldWithoutTheQuery(String how, String words) {
+    void errorsOmitTheUrlQuery(String how, String words) {
         String why = assertThrows(BundleException.class, () -> unpacked(how)).getMessage();
         assertTrue(why.contains(words) && !why.contains("secret"), why);
     }
@@ -126,10 +126,10 @@ class WebBundleTest {
                 "http://ann:secret@127.0.0.1/x",
                 "http://127.0.0.1/a b"
             })
-    void whatIsNoAddressIsRefused(String typed) {
+    void rejectsInvalidUrls(String typed) {
         String why = assertThrows(BundleException.class, () -> BundleFile.open(typed))
                 .getMessage();
-        assertTrue(why.contains("no address") && !why.contains("secret"), why);
+        assertTrue(why.contains("invalid bundle URL") && !why.contains("secret"), why);
     }
 
     /** The server stands in for the proxy: it ignores the host in the request line. */

@@ -26,7 +26,7 @@ class PictureTest {
 
     /** What is fed change by change, some of them twice, is what is read as a whole. */
     @Property(tries = 200, seed = "1")
-    void changesLeadWhereTheWholeDoes(@ForAll byte[] random) {
+    void incrementalUpdatesMatchAFullRead(@ForAll byte[] random) {
         RegistryState state = RegistryState.EMPTY;
         Picture fed = Picture.EMPTY;
         for (byte b : random) {
@@ -48,7 +48,7 @@ class PictureTest {
     }
 
     @Test
-    void whatCannotBeReadIsNotTakenForNone() {
+    void unparsableEntryIsNotTreatedAsAbsent() {
         RegistryState state = apply(RegistryState.EMPTY, place("a", 1)).state();
         state = apply(state, new Op.Put("placements/b", "{")).state();
         Picture picture = Picture.of(state);

@@ -57,11 +57,11 @@ final class ResolvedSpecTest {
     }
 
     @Test
-    void aMissingImageIsNamedWithThoseThereAre() {
+    void missingImageErrorListsAvailableImages() {
         ClusterException e = refused("memory: 64MiB, image: debain");
         assertEquals(ErrorCode.NOT_FOUND, e.code());
         assertEquals(
-                "VM a needs the image 'debain', which is not there; there are debian; did you mean debian?",
+                "VM a needs the image 'debain', which does not exist; available: debian; did you mean debian?",
                 e.getMessage());
     }
 
@@ -76,7 +76,7 @@ final class ResolvedSpecTest {
     }
 
     @Test
-    void aVmCostsMoreThanItsGuestsMemoryAndMostWhereItSharesLeast() {
+    void memoryCostIncludesHypervisorAndWorkerOverhead() {
         ResolvedSpec shared = ResolvedSpec.of(vm("memory: 64MiB"), IMAGES, BASES, Kernels.NONE, SIZES);
         ResolvedSpec strict =
                 ResolvedSpec.of(vm("memory: 64MiB, isolation: strict"), IMAGES, BASES, Kernels.NONE, SIZES);
@@ -87,13 +87,13 @@ final class ResolvedSpecTest {
     }
 
     @Test
-    void theRegistrysJsonReadsBackTheSame() {
+    void storedJsonRoundTrips() {
         ResolvedSpec spec = ResolvedSpec.of(vm("base: warm"), IMAGES, BASES, Kernels.NONE, SIZES);
         assertEquals(spec, Json.read(Json.write(spec), ResolvedSpec.class));
     }
 
     @Test
-    void aRootThatCanUseItHasRoomAndOthersHaveWhatIsAskedFor() {
+    void growableRootGetsDefaultSizeAndOtherDisksTheRequestedSize() {
         ImageBoot boot = new ImageBoot(null, null, "/dev/vda", "ext4", ImageBoot.AGENT, "", null);
         ImageBoot partition = new ImageBoot(null, null, "/dev/vda1", "ext4", ImageBoot.AGENT, "", null);
         Kernels kernels = new Kernels(Map.of("k", new KernelEntry("1", new StoredFile("kk", 1, ""), null, "")), "k");
@@ -116,6 +116,6 @@ final class ResolvedSpecTest {
         ClusterException small = assertThrows(
                 ClusterException.class,
                 () -> ResolvedSpec.of(vm("image: disk, diskSize: 4MiB"), images, BASES, kernels, SIZES));
-        assertTrue(small.getMessage().contains("has 5 MiB"), small.getMessage());
+        assertTrue(small.getMessage().contains("needs 5 MiB"), small.getMessage());
     }
 }

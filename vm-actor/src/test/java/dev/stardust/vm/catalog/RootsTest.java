@@ -30,11 +30,11 @@ class RootsTest {
     void anEntryThatIsUnknownOrUnreadableStopsTheCollection(String key, String value) {
         String message =
                 assertThrows(ClusterException.class, () -> add(key, value)).getMessage();
-        assertTrue(message.contains("nothing is freed") && message.contains(key), message);
+        assertTrue(message.contains("freed nothing") && message.contains(key), message);
     }
 
     @Test
-    void aManifestThatCannotBeReadStopsItAndNamesWhoNeedsIt() {
+    void unreadableManifestStopsCollectionAndNamesItsOwner() {
         add("placements/a", "{}");
         assertEquals(List.of(), roots.told());
         roots.manifest("ab".repeat(ChunkId.BYTES), "images/lost");

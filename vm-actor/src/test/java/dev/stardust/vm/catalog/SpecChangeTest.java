@@ -37,7 +37,7 @@ final class SpecChangeTest {
     }
 
     @Test
-    void aChangedVmKeepsTheDisksItHasAndGetsThoseItHadNot() {
+    void changedVmKeepsExistingDisksAndGetsNewOnes() {
         ResolvedSpec before = spec(64, disks("a", "b"), List.of());
         assertEquals(
                 disks("a", "b"),
@@ -86,7 +86,7 @@ final class SpecChangeTest {
     }
 
     @Test
-    void whatDiffersIsNamedAsDeploymentFilesNameIt() {
+    void differencesUseDeploymentFileFieldNames() {
         ResolvedSpec before = spec(64, disks("a"), List.of());
         assertEquals(List.of(), SpecChange.differences(before, spec(64, disks("a"), List.of())));
         Extras withRng = new Extras(Map.of("rng", BooleanNode.TRUE), List.of());
@@ -95,7 +95,7 @@ final class SpecChangeTest {
     }
 
     @Test
-    void aHostKnowsItsVmAgainAlthoughItChoseAddressesAndHypervisor() {
+    void hostChosenAddressesAndHypervisorAreNotDifferences() {
         ResolvedSpec wanted = spec(64, disks("a"), List.of(nic(null, null)));
         ResolvedSpec made = wanted.withNetworks(List.of(nic("02:00:00:00:00:01", "10.0.0.2")))
                 .on(Hypervisor.QEMU);

@@ -70,7 +70,7 @@ class DeviceKindsTest {
     }
 
     @Test
-    void aLinuxWithAnAgentHasWhatThatNeeds() throws IOException {
+    void guestWithAgentGetsTheDevicesThatTheAgentNeeds() throws IOException {
         assertEquals(Map.of(), made(new Site(false, false), null));
         assertEquals(
                 Map.of("rng", "true", "vsock", "{\"agent\":\"/vm/vsock.sock\"}"), made(new Site(false, true), null));
@@ -81,7 +81,7 @@ class DeviceKindsTest {
     }
 
     @Test
-    void settingsThatSayNoAreNone() {
+    void disabledDevicesAreDropped() {
         assertEquals(
                 Map.of("rng", BooleanNode.TRUE),
                 DeviceKinds.known(
@@ -94,7 +94,7 @@ class DeviceKindsTest {
 
     /** A guest that comes from an older version finds its devices where they were. */
     @Test
-    void qemuHasThemAsEver() throws IOException {
+    void qemuDeviceArgumentsAreStable() throws IOException {
         assertEquals(
                 List.of("-device", "virtio-balloon-pci,id=balloon,free-page-reporting=on"),
                 ofQemu("balloon").words());
@@ -105,7 +105,7 @@ class DeviceKindsTest {
     }
 
     @Test
-    void qemusBalloonIsToldWhatTheGuestKeeps() throws IOException {
+    void qemuBalloonTargetIsTheRemainingMemory() throws IOException {
         List<String> told = new ArrayList<>();
         QemuPart.Commands monitor = (String command, ObjectNode arguments) -> told.add(command + arguments);
         ofQemu("balloon").control().tell(monitor, 16 << 20);

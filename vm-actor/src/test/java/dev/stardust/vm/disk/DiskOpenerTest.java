@@ -76,7 +76,7 @@ class DiskOpenerTest {
     }
 
     @Test
-    void aMissingMapOrAForeignStoreIsToldByName() throws IOException {
+    void errorNamesTheMissingMapOrForeignStore() throws IOException {
         try (DiskOpener opener = new DiskOpener(data.resolve("other"))) {
             IOException missing =
                     assertThrows(IOException.class, () -> opener.open(data.resolve("none.extents"), delta, false));

@@ -20,7 +20,7 @@ class BootRequestTest {
     }
 
     @Test
-    void whatIsMissingIsLookedFor() throws IOException {
+    void missingSettingsAreDetected() throws IOException {
         assertEquals(BootRequest.AUTO, read("{}"));
         assertEquals(BootRequest.AUTO, read("{\"mode\":\"auto\",\"kernel\":null,\"command\":[]}"));
         assertEquals(
@@ -55,14 +55,14 @@ class BootRequestTest {
                 "{\"command\": [1]}",
                 "{\"command\": [\"\"]}"
             })
-    void whatCannotBeIsRefusedByName(String json) {
+    void errorNamesTheInvalidField(String json) {
         ClusterException e = assertThrows(ClusterException.class, () -> read(json));
         assertEquals(ErrorCode.USAGE, e.code());
         assertTrue(e.getMessage().contains(json.split("\"")[1]), e.getMessage());
     }
 
     @Test
-    void aCommandThatIsTooLongForTheRegistryIsRefused() {
+    void rejectsCommandTooLongForTheClusterState() {
         String words = String.join(",", Collections.nCopies(3, "\"" + "x".repeat(4000) + "\""));
         assertThrows(ClusterException.class, () -> read("{\"command\": [" + words + "]}"));
         String many = String.join(",", Collections.nCopies(65, "\"x\""));

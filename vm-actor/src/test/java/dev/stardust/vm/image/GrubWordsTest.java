@@ -12,7 +12,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class GrubWordsTest {
     @Test
-    void wordsOfTheHostAreLeftOutAndLaterFilesAddOrReplace() {
+    void dropsHostOptionsAndAppliesFilesInOrder() {
         String first =
                 """
                 # If you change this file, run 'update-grub'
@@ -28,7 +28,7 @@ class GrubWordsTest {
     }
 
     @Test
-    void whatAShellWouldRunIsLeftOut() {
+    void dropsShellCommands() {
         assertEquals(
                 "a=1",
                 GrubWords.of(List.of("GRUB_CMDLINE_LINUX=\"a=1 $(reboot) `id` b=$c stardust.init=/evil init=/x\"")));
@@ -43,14 +43,14 @@ class GrubWordsTest {
         "6.1, 6.1.1",
         "99999999999999999998, 99999999999999999999"
     })
-    void versionsAreComparedAsPeopleCount(String older, String newer) {
+    void comparesVersionsNumerically(String older, String newer) {
         assertTrue(KernelFinder.compare(older, newer) < 0);
         assertTrue(KernelFinder.compare(newer, older) > 0);
         assertEquals(0, KernelFinder.compare(newer, newer));
     }
 
     @Property(tries = 300, seed = "1")
-    void anyTextGivesShortHarmlessWords(@ForAll String text) {
+    void anyInputGivesAShortSafeCommandLine(@ForAll String text) {
         String words = GrubWords.of(List.of("GRUB_CMDLINE_LINUX=\"" + text + "\"", text));
         assertTrue(words.matches("[A-Za-z0-9_.,:/@%+=. -]{0,512}"), words);
     }

@@ -103,55 +103,56 @@ class KernelImageTest {
     private String refusal(byte[] image) {
         String text =
                 assertThrows(BadKernelException.class, () -> unpacked(image)).getMessage();
-        assertTrue(text.startsWith("cannot take the kernel out of an image: "), text);
+        assertTrue(text.startsWith("cannot decompress the kernel: "), text);
         assertFalse(Files.exists(folder.resolve("vmlinux")), text);
         return text;
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"zstd", "xz", "lzma", "lz4"})
-    void theKernelComesOutWhole(String packing) throws IOException {
+    void decompressesTheKernel(String packing) throws IOException {
         assertArrayEquals(kernel(), unpacked(image(packing, kernel(), kernel().length)));
     }
 
     @Test
-    void aKernelPackedByGzipComesOutWhole() throws IOException {
+    void decompressesAGzipKernel() throws IOException {
         assertArrayEquals(kernel(), unpacked(TestKernel.bzImageOf(kernel())));
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"zstd", "xz", "lzma", "lz4"})
-    void aKernelLongerOrShorterThanToldIsRefused(String packing) throws IOException {
+    void rejectsKernelWithWrongDeclaredSize(String packing) throws IOException {
         for (int change : new int[] {-1, 1, -100_000}) {
             int told = kernel().length + change;
             String text = refusal(image(packing, kernel(), told));
-            assertTrue(text.contains("no ELF file of " + told), text);
+            assertTrue(text.contains("not an ELF file of the declared " + told), text);
         }
     }
 
     @Test
     void aBombIsRefusedBeforeItIsUnpacked() throws IOException {
-        assertTrue(refusal(image("zstd", kernel(), -1)).contains("the most"));
+        assertTrue(refusal(image("zstd", kernel(), -1)).contains("exceeds the limit"));
         // One that hides its size is stopped where it passes that.
         byte[] zeros = new byte[64 << 20];
         System.arraycopy(kernel(), 0, zeros, 0, 4);
-        assertTrue(refusal(image("zstd", zeros, 1 << 20)).contains("no ELF file of " + (1 << 20)));
+        assertTrue(refusal(image("zstd", zeros, 1 << 20)).contains("not an ELF file of the declared " + (1 << 20)));
     }
 
     @Test
-    void whatIsNoElfFileIsRefused() throws IOException {
-        assertTrue(refusal(image("lz4", new byte[5000], 5000)).contains("no ELF file"));
+    void rejectsPayloadThatIsNotElf() throws IOException {
+        assertTrue(refusal(image("lz4", new byte[5000], 5000)).contains("not an ELF file"));
     }
 
     @Test
-    void anotherPackingIsRefusedByName() {
-        assertTrue(refusal(TestKernel.bzImage(new byte[64])).contains("not packed by gzip, xz, zstd, lz4 or lzma"));
+    void rejectsUnknownCompression() {
+        assertTrue(
+                refusal(TestKernel.bzImage(new byte[64])).contains("not compressed with gzip, xz, zstd, lz4 or lzma"));
     }
 
     @Test
     void aPayloadPastTheEndIsRefused() throws IOException {
         byte[] image = image("lz4", kernel(), kernel().length);
-        assertTrue(refusal(Arrays.copyOf(image, image.length - 100)).contains("past its end"));
+        assertTrue(refusal(Arrays.copyOf(image, image.length - 100)).contains("beyond the end of the file"));
     }
 
     @Test
@@ -182,13 +183,13 @@ class KernelImageTest {
         try {
             image.isUnpackable();
         } catch (BadKernelException e) {
-            assertTrue(e.getMessage().startsWith("cannot take the kernel out of an image: "), e.getMessage());
+            assertTrue(e.getMessage().startsWith("cannot decompress the kernel: "), e.getMessage());
         }
     }
 
     /** The payload is one of each packing, a few bytes of it and of the header changed. */
     @Property(tries = 400, seed = "1")
-    void aDamagedImageIsRefusedOrGivesAnElfFileOfTheToldSize(
+    void damagedImageIsRejectedOrYieldsElfOfDeclaredSize(
             @ForAll @IntRange(max = 3) int packing, @ForAll long seed, @ForAll @IntRange(min = 1, max = 4) int changes)
             throws IOException {
         byte[] elf = TestKernel.elf(false, 6000);

@@ -112,7 +112,7 @@ class KernelPartsTest {
     }
 
     @Test
-    void aPackageGivesItsKernelUnpackedAndItsModulesAlone() throws IOException {
+    void extractsOnlyKernelAndModulesFromAPackage() throws IOException {
         for (Map.Entry<String, byte[]> data : List.of(
                 Map.entry("data.tar", tar(files())),
                 Map.entry("data.tar.xz", xz(tar(files()))),
@@ -146,7 +146,7 @@ class KernelPartsTest {
     }
 
     @Test
-    void aKernelWithoutModulesAndOneThatQemuCouldNotEnterAreTakenAsTheyAre() throws IOException {
+    void kernelsWithoutModulesOrPvhEntryAreStoredUnchanged() throws IOException {
         byte[] old = TestKernel.bzImageOf(TestKernel.elf(false, 5000));
         KernelParts parts = parts("vmlinuz", old, null);
         assertNull(parts.modules());
@@ -158,17 +158,18 @@ class KernelPartsTest {
     }
 
     @Test
-    void whatDoesNotFitIsRefusedInWords() throws IOException {
+    void rejectsMismatchedInputsWithAReason() throws IOException {
         Map<String, byte[]> other = Map.of("lib/modules/5.0.0/kernel/x.ko", bytes("x"));
         Path tar = Files.write(dir.resolve("other.tar"), tar(other));
-        assertTrue(refusal("vmlinuz", kernel(), tar).contains("the modules are for 5.0.0, the kernel is 6.1.0-18"));
+        assertTrue(refusal("vmlinuz", kernel(), tar)
+                .contains("the modules are for 5.0.0, but the kernel version is 6.1.0-18"));
         Path none = Files.write(dir.resolve("none.tar"), tar(Map.of("a", bytes("a"))));
-        assertTrue(refusal("vmlinuz", kernel(), none).contains("no modules in it"));
+        assertTrue(refusal("vmlinuz", kernel(), none).contains("found no kernel modules"));
         assertTrue(refusal("x.deb", deb("data.tar", tar(Map.of("a", bytes("a")))), null)
                 .contains("no boot/vmlinuz-VERSION"));
-        assertTrue(refusal("linux.deb", deb("data.tar", tar(files())), tar).contains("leave --modules out"));
+        assertTrue(refusal("linux.deb", deb("data.tar", tar(files())), tar).contains("omit --modules"));
         assertTrue(
-                refusal("text", bytes("hello, this is no kernel at all"), null).contains("no Linux kernel"));
+                refusal("text", bytes("hello, this is no kernel at all"), null).contains("is not a Linux kernel"));
     }
 
     @Test
@@ -210,7 +211,7 @@ class KernelPartsTest {
 
     /** Names that lead elsewhere are left out: whatever is asked for, nothing appears outside of the folder. */
     @Property(tries = 300, seed = "1")
-    void noNameLeadsOutOfTheFolder(@ForAll("names") String name) throws IOException {
+    void entryNamesCannotEscapeTheDirectory(@ForAll("names") String name) throws IOException {
         Path outer = Files.createTempDirectory("modules-");
         Path root = Files.createDirectory(outer.resolve("root"));
         try {

@@ -93,7 +93,7 @@ class OtherFileSystemsTest {
 
     /** The root in a subvolume, which is a folder to whoever reads all of the file system; the menu on a partition of its own. */
     @Test
-    void fedorasRootOnBtrfsStartsWhatItsMenuSays() throws IOException {
+    void fedoraOnBtrfsBootsItsMenuEntry() throws IOException {
         file("root/root/usr/lib/os-release", "PRETTY_NAME=\"Fedora Linux 40\"\n");
         file("root/root/usr/sbin/init", "#!");
         file("root/home/user/x", "x");
@@ -178,7 +178,7 @@ class OtherFileSystemsTest {
 
     /** On the partition that the firmware starts from. */
     @Test
-    void aUnifiedKernelIsTakenApart() throws IOException {
+    void extractsAUnifiedKernelImage() throws IOException {
         file("root/etc/os-release", "PRETTY_NAME=\"Arch Linux\"\n");
         Path image = dir.resolve("arch-linux.efi");
         Files.write(image, unified());
@@ -214,7 +214,7 @@ class OtherFileSystemsTest {
     }
 
     @Test
-    void damagedOnesGiveAnAnswerSoon() throws IOException {
+    void damagedFileSystemsDoNotHang() throws IOException {
         Path disk = disk(empty("nothing", 16));
         try (FileChannel file = FileChannel.open(disk, StandardOpenOption.WRITE)) {
             file.write(ByteBuffer.wrap("XFSB".getBytes(StandardCharsets.US_ASCII)), MIB);

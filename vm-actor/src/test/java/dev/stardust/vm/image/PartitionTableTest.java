@@ -91,7 +91,7 @@ class PartitionTableTest {
     }
 
     @Test
-    void theCopyAtTheEndIsForWhenTheFirstIsDamaged() throws IOException {
+    void usesBackupGptIfPrimaryIsDamaged() throws IOException {
         byte[] begin = unpacked(GPT);
         begin[512 + 72] ^= 1;
         assertEquals(OF_GPT, read(begin, unpacked(GPT_END)));
@@ -101,9 +101,7 @@ class PartitionTableTest {
         byte[] broken = begin;
         String text = assertThrows(IOException.class, () -> read(broken, new byte[512]))
                 .getMessage();
-        assertTrue(
-                text.contains("its GPT is damaged (its entries' checksum is wrong; the copy at its end: it has no"),
-                text);
+        assertTrue(text.contains("GPT is damaged (its entries' checksum is wrong; backup GPT: it has no"), text);
     }
 
     @Test
@@ -147,7 +145,7 @@ class PartitionTableTest {
     }
 
     @Property(tries = 500, seed = "1")
-    void anyMbrIsTakenOrNot(@ForAll long seed, @ForAll @IntRange(max = 3) int entry) throws IOException {
+    void arbitraryMbrIsParsedOrIgnored(@ForAll long seed, @ForAll @IntRange(max = 3) int entry) throws IOException {
         byte[] begin = unpacked(MBR);
         Random random = new Random(seed);
         for (int i = 0; i < 16; i++) {
@@ -158,7 +156,7 @@ class PartitionTableTest {
         try {
             read(begin, new byte[512]);
         } catch (IOException e) {
-            assertTrue(e.getMessage().startsWith("its GPT is damaged"), e.getMessage());
+            assertTrue(e.getMessage().startsWith("the disk's GPT is damaged"), e.getMessage());
         }
     }
 }

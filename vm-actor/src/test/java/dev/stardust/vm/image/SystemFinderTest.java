@@ -147,7 +147,7 @@ class SystemFinderTest {
     }
 
     @Test
-    void theKernelThatALinkNamesGoesBeforeNewerOnes() throws IOException {
+    void linkedKernelIsPreferredToNewerOnes() throws IOException {
         debian();
         kernels("boot/");
         link("vmlinuz", "boot/vmlinuz-6.1.0-9-amd64");
@@ -157,7 +157,7 @@ class SystemFinderTest {
     }
 
     @Test
-    void aPartitionOfItsOwnForBootIsLookedInto() throws IOException {
+    void searchesASeparateBootPartition() throws IOException {
         kernels("");
         write(60L * MIB - 1, new byte[1]);
         format(1, 20);
@@ -172,7 +172,7 @@ class SystemFinderTest {
     }
 
     @Test
-    void aSystemWithoutAKernelIsFoundWithout() throws IOException {
+    void findsASystemThatHasNoKernel() throws IOException {
         file("bin/sh", "#!");
         file("sbin/init", "#!");
         format(0, 20);
@@ -182,7 +182,7 @@ class SystemFinderTest {
     }
 
     @Test
-    void otherFileSystemsAreNamedWithWhatToDo() throws IOException {
+    void unreadableFileSystemsAreReportedWithAdvice() throws IOException {
         write(20L * MIB - 1, new byte[1]);
         mbr(1, 1, 4, 6, 4);
         write(MIB, "XFSB".getBytes(StandardCharsets.US_ASCII));
@@ -195,7 +195,7 @@ class SystemFinderTest {
     }
 
     @Test
-    void aCdIsNotLookedInto() throws IOException {
+    void skipsIsoImages() throws IOException {
         debian();
         format(0, 20);
         write(0x8001, "CD001".getBytes(StandardCharsets.US_ASCII));

@@ -38,7 +38,7 @@ class CpioWriterTest {
     }
 
     @Property(seed = "1")
-    void contentComesBack(
+    void contentRoundTrips(
             @ForAll @AlphaChars @StringLength(min = 1, max = 40) String name, @ForAll @Size(max = 40) byte[] content)
             throws IOException {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();

@@ -43,14 +43,14 @@ class KernelModulesTest {
     }
 
     @Test
-    void whatAModuleNeedsIsLoadedBeforeItAndOnce() throws IOException {
+    void dependenciesLoadFirstAndOnce() throws IOException {
         assertEquals(
                 List.of("irqbypass", "kvm", "kvm_amd", "virtio_ring", "virtio", "virtio_blk"),
                 real().loadOrder(List.of("kvm_amd", "virtio_blk", "virtio")));
     }
 
     @Test
-    void whatIsBuiltInIsLeftOut() throws IOException {
+    void skipsBuiltInModules() throws IOException {
         assertEquals(List.of("irqbypass"), real().loadOrder(List.of("ext4", "irqbypass")));
     }
 
@@ -67,7 +67,7 @@ class KernelModulesTest {
     }
 
     @Test
-    void aModuleMayBeCompressedByWhatKernelsUse() throws IOException {
+    void readsAllModuleCompressionFormats() throws IOException {
         ByteArrayOutputStream gz = new ByteArrayOutputStream();
         try (OutputStream out = new GZIPOutputStream(gz)) {
             out.write(CONTENT);
@@ -99,7 +99,7 @@ class KernelModulesTest {
     }
 
     @Test
-    void aModuleThatUnpacksToMoreThanAnyHasIsRefused() throws IOException {
+    void rejectsOversizedModule() throws IOException {
         ByteArrayOutputStream packed = new ByteArrayOutputStream();
         try (OutputStream out = new GZIPOutputStream(packed)) {
             for (int mib = 0; mib <= ModuleFile.MAX_BYTES >> 20; mib++) {
@@ -122,7 +122,7 @@ class KernelModulesTest {
     }
 
     @Test
-    void whatASoftDependencyNamesComesBeforeToo() throws IOException {
+    void softDependenciesLoadFirst() throws IOException {
         Files.writeString(folder.resolve("modules.alias"), "alias crc32c crc32c_generic\nalias fs-x x\n");
         Files.writeString(folder.resolve("modules.softdep"), "softdep x pre: crc32c absent post: y\n");
         KernelModules modules = modules("x.ko:", "y.ko:", "crc32c_generic.ko:");
@@ -137,9 +137,9 @@ class KernelModulesTest {
     }
 
     @Test
-    void aCircleIsRefused() throws IOException {
+    void rejectsCircularDependencies() throws IOException {
         KernelModules circle = modules("kernel/a.ko: kernel/b.ko", "kernel/b.ko: kernel/a.ko");
         IOException e = assertThrows(IOException.class, () -> circle.loadOrder(List.of("a")));
-        assertTrue(e.getMessage().contains("need each other: [a, b]"), e.getMessage());
+        assertTrue(e.getMessage().contains("circular or too deep: [a, b]"), e.getMessage());
     }
 }

@@ -14,7 +14,7 @@ class ModuleTableTest {
     Path folder;
 
     @Test
-    void whatIsWantedAndThereComesWithWhatItNeeds() throws IOException {
+    void includesAvailableModulesWithTheirDependencies() throws IOException {
         Files.writeString(
                 folder.resolve("modules.dep"),
                 """

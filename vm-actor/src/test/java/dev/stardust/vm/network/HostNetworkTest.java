@@ -182,7 +182,7 @@ class HostNetworkTest {
                 NetworkException.class,
                 () -> host.call(
                         () -> second.attach("db", 0, new NicSpec(null, null, 1500, ports.subList(1, 2)), null)));
-        assertTrue(e.getMessage().contains("leads to VM web already"), e.getMessage());
+        assertTrue(e.getMessage().contains("is already published for VM web"), e.getMessage());
         network.detach("web");
         assertUnreachable(host, guest, "127.0.0.1", 8080);
     }
@@ -212,7 +212,7 @@ class HostNetworkTest {
             NicSpec asked = new NicSpec(null, null, 1500, List.of(new PortForward(8080, 80, "127.0.0.1", null)));
             Exception e =
                     assertThrows(NetworkException.class, () -> host.call(() -> network.attach("web", 0, asked, null)));
-            assertTrue(e.getMessage().startsWith("port 8080 at 127.0.0.1 cannot lead to VM web"), e.getMessage());
+            assertTrue(e.getMessage().startsWith("cannot publish port 8080 at 127.0.0.1 for VM web"), e.getMessage());
             NicSpec foreign = new NicSpec(null, null, 1500, List.of(new PortForward(8080, 80, "192.0.2.1", null)));
             e = assertThrows(NetworkException.class, () -> host.call(() -> network.attach("web", 0, foreign, null)));
             assertTrue(e.getMessage().contains("this host has no such address"), e.getMessage());
@@ -228,7 +228,7 @@ class HostNetworkTest {
     }
 
     @Test
-    void flushedRulesComeBackAndConnectionsGoOn() throws Exception {
+    void flushedRulesAreRestoredAndConnectionsSurvive() throws Exception {
         HostNetwork network = network();
         GuestNic nic = host.call(() -> {
             network.keep(true);
@@ -255,7 +255,7 @@ class HostNetworkTest {
     }
 
     @Test
-    void aFirewallThatIsInTheWayIsToldUntilItIsMended() {
+    void blockingFirewallIsReportedUntilItIsFixed() {
         host.runner()
                 .run(
                         List.of("nft", "-f", "-"),
@@ -264,7 +264,7 @@ class HostNetworkTest {
         network.keep(true);
         network.attach("web", 0, NicSpec.nat(), null);
         String complaint = network.complaint("web");
-        assertTrue(complaint.contains("drops guests' requests for addresses, guests' requests for names;"), complaint);
+        assertTrue(complaint.contains("drops DHCP requests from guests, DNS requests from guests;"), complaint);
         assertEquals("", network.complaint("db"));
         String command = complaint.substring(complaint.indexOf("nft insert")).replace("'", "");
         host.run(command);
@@ -333,7 +333,7 @@ class HostNetworkTest {
     }
 
     @Test
-    void guestThatComesDoesNotChangeTheAddressOfABridgeThatHasThatOfItsPort() {
+    void addingAGuestDoesNotChangeTheBridgeMac() {
         host.run("ip link add name lan type bridge");
         host.run("ip tuntap add dev card mode tap");
         host.run("ip link set dev card address 9e:00:00:00:00:77 master lan up");
@@ -374,7 +374,7 @@ class HostNetworkTest {
     }
 
     @Test
-    void restartedNodeGoesOnWithRunningVmsAndRemovesTheRest() throws Exception {
+    void restartedNodeKeepsNetworksOfRunningVmsAndRemovesTheRest() throws Exception {
         HostNetwork killed = network();
         GuestNic kept = killed.attach("web", 0, NicSpec.nat(), null);
         GuestNic gone = killed.attach("db", 0, NicSpec.nat(), null);
@@ -412,7 +412,7 @@ class HostNetworkTest {
 
     @Test
     @Tag("soak")
-    void nodeKilledAnywhereLeavesNothingThatTheNextDoesNotFind() {
+    void recoveryCleansUpAfterACrashAtAnyStep() {
         String before = host.everything();
         NetworkSettings settings = settings("a", true);
         int kills = 0;
@@ -460,7 +460,9 @@ class HostNetworkTest {
         String before = host.everything();
         HostNetwork network = new HostNetwork(settings("a", false), host.runner());
         Exception e = assertThrows(NetworkException.class, () -> network.attach("web", 0, NicSpec.nat(), null));
-        assertTrue(e.getMessage().startsWith("there is a bridge sdbr0 that this node did not make"), e.getMessage());
+        assertTrue(
+                e.getMessage().startsWith("a bridge named sdbr0 exists, but this node did not create it"),
+                e.getMessage());
         assertEquals(before, host.everything());
         other.detach("web");
     }

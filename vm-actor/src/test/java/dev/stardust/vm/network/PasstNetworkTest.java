@@ -119,7 +119,7 @@ class PasstNetworkTest {
     }
 
     @Test
-    void itEndsWithItsMachineOrWhenItIsTakenAwayAndIsStartedAnewForTheNext() throws Exception {
+    void passtExitsWithItsMachineOrOnDetachAndRestartsForTheNext() throws Exception {
         GuestNic nic = attach();
         assertTrue(runs(nic));
         new Guest(nic).close();

@@ -60,7 +60,7 @@ class PlansTest {
     }
 
     @Test
-    void portsAreReadAsPeopleWriteThem() {
+    void parsesPortMappings() {
         assertEquals(List.of(new PortForward(8080, 80)), PortForward.parse(" 8080:80/TCP "));
         assertEquals(
                 List.of(new PortForward(53, 53, "0.0.0.0", "udp"), new PortForward(54, 54, "0.0.0.0", "udp")),
@@ -107,7 +107,7 @@ class PlansTest {
     }
 
     @Test
-    void addressServerKnowsEachGuestAndIsBoundToTheBridge() {
+    void dhcpServerKnowsEachGuestAndIsBoundToTheBridge() {
         List<GuestNic> nics = List.of(nic("web", 0, "10.213.0.2"), nic("web", 1, "10.213.0.3"));
         assertEquals("02:00:00:00:00:01,10.213.0.2,web\n02:00:00:00:00:02,10.213.0.3\n", Dnsmasq.hosts(nics));
         List<String> command = Dnsmasq.command(Path.of("/run/x"), "sdbr0", SUBNET);
@@ -154,7 +154,7 @@ class PlansTest {
     }
 
     @Test
-    void linksAreReadAsIpTellsThem() {
+    void parsesIpLinkOutput() {
         HostLinks links =
                 HostLinks.parse("[{\"ifname\":\"br0\",\"address\":\"02:00:00:00:00:01\",\"ifalias\":\"x\"},{},"
                         + "{\"ifname\":\"br1\",\"address\":\"02:00:00:00:00:02\"}]");
@@ -164,7 +164,7 @@ class PlansTest {
     }
 
     @Test
-    void whatTheHostsAdministrationRefusesIsToldWithItsRemedy() {
+    void hostRestrictionsAreReportedWithARemedy() {
         Exception taps = assertThrows(NetworkException.class, () -> HostNetwork.requireTaps(Path.of("/dev/net/none")));
         assertTrue(taps.getMessage().contains("'modprobe tun'"), taps.getMessage());
         String denied = PasstNetwork.refused(

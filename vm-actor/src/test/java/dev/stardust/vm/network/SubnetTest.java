@@ -35,18 +35,18 @@ class SubnetTest {
     }
 
     @Test
-    void whatIsNoRangeIsRefused() {
+    void rejectsInvalidSubnets() {
         for (String text : new String[] {
             "", "/", "10.0.0.0/", "10.0.0.0/33", "10.0.0.0/-1", "10.0.0/8", "256.0.0.0/8", "a.b.c.d", "10.0.0.0/8/8"
         }) {
             assertThrows(IllegalArgumentException.class, () -> Subnet.parse(text), text);
         }
         Exception e = assertThrows(IllegalArgumentException.class, () -> Subnet.parse("10.1.2.3/16"));
-        assertEquals("10.1.2.3/16 is an address inside of 10.1.0.0/16: give the latter", e.getMessage());
+        assertEquals("10.1.2.3/16 is not a network address: use 10.1.0.0/16", e.getMessage());
     }
 
     @Property(seed = "1")
-    void whatIsWrittenIsRead(@ForAll int address, @ForAll @IntRange(max = 32) int bits) {
+    void textFormRoundTrips(@ForAll int address, @ForAll @IntRange(max = 32) int bits) {
         int first = bits == 0 ? 0 : address & (-1 << (32 - bits));
         Subnet subnet = new Subnet(first, bits);
         assertEquals(subnet, Subnet.parse(subnet.toString()));
@@ -65,7 +65,7 @@ class SubnetTest {
     }
 
     @Property(seed = "1")
-    void addressesAreGivenOnceEachAndRestAfterwards(@ForAll @IntRange(min = 24, max = 29) int bits) {
+    void addressesAreUniqueAndReusedLate(@ForAll @IntRange(min = 24, max = 29) int bits) {
         Subnet subnet = new Subnet(Subnet.parseAddress("10.9.8.0"), bits);
         int guests = (1 << (32 - bits)) - 3;
         Set<Integer> taken = new HashSet<>();

@@ -32,7 +32,7 @@ class DirtyByHashTest {
     }
 
     @Test
-    void ofAGuestThatRunsThePagesThatChangedAreTold() {
+    void reportsChangedPagesOfARunningGuest() {
         memory.putU8(3L * PAGE, 1);
         memory.putU8(700L * PAGE, 1);
         assertEquals(List.of(3L, 700L), collected(true));
@@ -43,7 +43,7 @@ class DirtyByHashTest {
     }
 
     @Test
-    void ofOneThatStandsStillAllAreThatEverHeldSomething() {
+    void reportsAllTouchedPagesOfAPausedGuest() {
         memory.putU8(3L * PAGE, 1);
         memory.putU8(5L * PAGE, 1);
         assertEquals(List.of(3L, 5L), collected(true));

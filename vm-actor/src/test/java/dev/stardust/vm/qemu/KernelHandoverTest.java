@@ -18,7 +18,7 @@ class KernelHandoverTest {
         "RIP=ffffffff81000000, 80050033, 256, false",
         "EIP=nonsense, 00000011, 256, false"
     })
-    void firmwareIsToldFromAKernelByWhereItRuns(String at, String cr0, int memoryMib, boolean firmware) {
+    void distinguishesFirmwareFromKernelByInstructionPointer(String at, String cr0, int memoryMib, boolean firmware) {
         assertEquals(
                 firmware, KernelHandover.isFirmware(at + " EFL=00000002\r\nCR0=" + cr0 + " CR2=00000000", memoryMib));
     }

@@ -123,7 +123,7 @@ class MonitorTest {
     }
 
     @Test
-    void answersToNobodyStrangeValuesAndEmptyLinesArePassedOver() throws Exception {
+    void ignoresUnmatchedRepliesOddValuesAndEmptyLines() throws Exception {
         try (Pair pair = new Pair()) {
             CompletableFuture<JsonNode> asked = pair.ask("it");
             JsonNode heard = pair.heard();
@@ -136,18 +136,20 @@ class MonitorTest {
     }
 
     @Test
-    void aRefusalIsToldInQemusWords() throws Exception {
+    void errorIncludesQemusMessage() throws Exception {
         try (Pair pair = new Pair()) {
             CompletableFuture<JsonNode> asked = pair.ask("cont");
             long id = pair.heard().path("id").asLong();
             pair.say("{\"error\": {\"class\": \"GenericError\", \"desc\": \"no such thing\"}, \"id\": " + id + "}\n");
             Exception refused = assertThrows(Exception.class, () -> asked.get(TIMEOUT_MS, TimeUnit.MILLISECONDS));
-            assertEquals("QEMU refuses cont: no such thing", refused.getCause().getMessage());
+            assertEquals(
+                    "QEMU rejected the command cont: no such thing",
+                    refused.getCause().getMessage());
         }
     }
 
     @Test
-    void aQemuThatDoesNotAnswerIsToldOfInTime() throws IOException {
+    void unresponsiveQemuTimesOut() throws IOException {
         try (Pair pair = new Pair()) {
             MachineException silent = assertThrows(
                     MachineException.class,
@@ -157,7 +159,7 @@ class MonitorTest {
     }
 
     @Test
-    void aLineWithoutEndEndsTheConnectionBeforeMemoryDoes() throws Exception {
+    void overlongLineClosesTheConnection() throws Exception {
         try (Pair pair = new Pair()) {
             CompletableFuture<JsonNode> asked = pair.ask("cont");
             pair.heard();
@@ -168,7 +170,7 @@ class MonitorTest {
                 }
             });
             Exception gone = assertThrows(Exception.class, () -> asked.get(TIMEOUT_MS, TimeUnit.MILLISECONDS));
-            assertEquals("QEMU is gone", gone.getCause().getMessage());
+            assertEquals("QEMU has exited", gone.getCause().getMessage());
         }
     }
 
@@ -179,7 +181,7 @@ class MonitorTest {
             pair.heard();
             pair.say("[".repeat(500_000) + "\n");
             Exception gone = assertThrows(Exception.class, () -> asked.get(TIMEOUT_MS, TimeUnit.MILLISECONDS));
-            assertEquals("QEMU is gone", gone.getCause().getMessage());
+            assertEquals("QEMU has exited", gone.getCause().getMessage());
         }
     }
 
@@ -204,7 +206,7 @@ class MonitorTest {
     }
 
     @Property(tries = 300, seed = "1")
-    void whateverQemuSaysACommandEndsWithAnAnswerOrAReason(@ForAll("lines") List<byte[]> lines) throws IOException {
+    void commandsCompleteOrFailOnArbitraryOutput(@ForAll("lines") List<byte[]> lines) throws IOException {
         try (Pair pair = new Pair()) {
             CompletableFuture<JsonNode> asked = pair.ask("cont");
             pair.heard();

@@ -89,7 +89,7 @@ class PatientDisksTest {
     }
 
     @Test
-    void whatFindsNoSpaceIsTriedUntilItDoes() throws IOException {
+    void retriesUntilSpaceIsAvailable() throws IOException {
         for (int change = 0; change < 4; change++) {
             SmallDisk small = full(3);
             BlockBackend disk = new PatientDisks(watch, SOON_NS).of(small);
@@ -106,7 +106,7 @@ class PatientDisksTest {
     }
 
     @Test
-    void aReadWaitsForWhatIsOnItsWayAndNobodyIsToldUnlessItTakesLong() throws IOException {
+    void readWaitsForRemoteDataAndReportsOnlyLongWaits() throws IOException {
         for (long usualNs : new long[] {NEVER_NS, 1}) {
             SmallDisk away = new SmallDisk(new BackendWaitException("waiting", usualNs, new IOException("away")), 3);
             new PatientDisks(watch, SOON_NS).of(away).read(0, 0, 512);
@@ -116,7 +116,7 @@ class PatientDisksTest {
     }
 
     @Test
-    void otherErrorsAreToldAtOnce() {
+    void otherErrorsFailImmediately() {
         SmallDisk broken = new SmallDisk(new IOException("broken"), 1);
         BlockBackend disk = new PatientDisks(watch, NEVER_NS).of(broken);
         assertEquals("broken", assertThrows(IOException.class, disk::flush).getMessage());
@@ -124,7 +124,7 @@ class PatientDisksTest {
     }
 
     @Test
-    void whoWaitsIsAnsweredWhenTheMachineIsToHalt() throws InterruptedException {
+    void waitingRequestsFailWhenTheMachinePauses() throws InterruptedException {
         PatientDisks disks = new PatientDisks(watch, NEVER_NS);
         BlockBackend disk = disks.of(full(2));
         CompletableFuture<Void> first = write(disk);

@@ -16,15 +16,15 @@ class ProgramsTest {
     }
 
     @Test
-    void whatIsMissingIsNamedWithItsPackage() {
+    void missingProgramErrorNamesItsPackage() {
         assertEquals(Optional.empty(), Programs.find("no-such-program"));
         var missing = assertThrows(IOException.class, () -> Programs.require("no-such-program", "no-such-package"));
-        assertTrue(missing.getMessage().startsWith("there is no no-such-program in ["), missing::getMessage);
+        assertTrue(missing.getMessage().startsWith("cannot find no-such-program in ["), missing::getMessage);
         assertTrue(missing.getMessage().endsWith("install the package no-such-package"), missing::getMessage);
     }
 
     @Test
-    void qemuRunsOnWhatIsAskedForElseOnAKvmThatRunsLinux() {
+    void usesRequestedAcceleratorOrKvmIfItRunsLinux() {
         assertEquals(Accelerator.TCG, QemuSupport.find(Accelerator.TCG, true).accelerator());
         assertEquals(Accelerator.KVM, QemuSupport.find(null, true).accelerator());
         assertEquals(Accelerator.TCG, QemuSupport.find(null, false).accelerator());

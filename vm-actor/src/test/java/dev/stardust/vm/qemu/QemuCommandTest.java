@@ -71,7 +71,7 @@ class QemuCommandTest {
     }
 
     @Test
-    void ramIsAFileThatIsSharedOrABaseThatIsNot() {
+    void ramIsBackedByASharedFileOrABase() {
         assertEquals(
                 List.of("memory-backend-file,id=ram,size=64M,mem-path=/proc/1/fd/7,share=on"),
                 of(words(spec(PLAIN)), "-object"));
@@ -84,7 +84,7 @@ class QemuCommandTest {
     /** As QEMU's monitor tells it ({@code info mtree}). */
     @ParameterizedTest
     @CsvSource({"2815, 2815, 0", "2816, 2048, 768", "8192, 2048, 6144"})
-    void ramIsWhereTheMachineHasIt(int mib, long lowMib, long highMib) {
+    void memoryLayoutMatchesQemus(int mib, long lowMib, long highMib) {
         MachineSpec machine = MachineSpec.of("a", mib, FOLDER.resolve("log"));
         assertEquals(new MemoryLayout(lowMib << 20, highMib << 20), QemuCommand.memoryLayout(machine));
     }
@@ -115,7 +115,7 @@ class QemuCommandTest {
     }
 
     @Test
-    void aKernelIsStartedWithItsWordsAsTheyAre() {
+    void kernelCommandLineIsPassedUnchanged() {
         BootSpec boot = new BootSpec(Path.of("/k"), Path.of("/i"), "console=ttyS0 a=b,c", BootSpec.Protocol.AUTO);
         List<String> words = words(spec(PLAIN.withBoot(boot)));
         assertEquals(List.of("/k"), of(words, "-kernel"));
@@ -146,7 +146,7 @@ class QemuCommandTest {
     }
 
     @Test
-    void aNetworkIsATapOrMadeUpAndItsPortsAreNotOpenYet() {
+    void networkIsTapOrUserModeWithoutInitialPorts() {
         QemuSpec spec = new QemuSpec(
                 PLAIN,
                 FOLDER,
@@ -176,7 +176,7 @@ class QemuCommandTest {
     }
 
     @Test
-    void theMachineIsTheUsualOneOrTheNewestThatQemuHas() throws IOException {
+    void choosesPreferredOrNewestMachineType() throws IOException {
         String newer =
                 "q35    Standard PC (alias of pc-q35-10.0)\npc-q35-10.0  Standard PC\npc-q35-7.2   Standard PC\n";
         String older = "pc-i440fx-6.2  PC\npc-q35-6.1  PC\npc-q35-6.2  PC\npc-q35-4.0.1 PC\n";
@@ -191,7 +191,7 @@ class QemuCommandTest {
         MachineTypes.requireSame(stream, "pc-q35-7.2");
         String words = assertThrows(MachineException.class, () -> MachineTypes.requireSame(stream, "pc-q35-6.2"))
                 .getMessage();
-        assertTrue(words.contains("is of QEMU's pc-q35-7.2; the QEMU of this host makes pc-q35-6.2"), words);
+        assertTrue(words.contains("needs the QEMU machine type pc-q35-7.2, but this host uses pc-q35-6.2"), words);
         MachineTypes.requireSame(new byte[3], "pc-q35-6.2");
     }
 

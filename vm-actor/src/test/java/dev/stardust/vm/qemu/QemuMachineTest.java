@@ -145,7 +145,7 @@ class QemuMachineTest {
     }
 
     @Test
-    void aGuestRunsStandsStillAndGoesOn() throws Exception {
+    void guestRunsPausesAndResumes() throws Exception {
         QemuMachine machine = running("a");
         done(machine.pause());
         long counter = checked(machine.memory());
@@ -157,7 +157,7 @@ class QemuMachineTest {
     }
 
     @Test
-    void aGuestGoesOnElsewhereWithWhatWasCopiedWhileItRan() throws Exception {
+    void guestResumesElsewhereFromPreCopiedMemory() throws Exception {
         QemuMachine from = running("from");
         QemuMachine to = machine(spec("to"));
         DirtyBitmap dirty = DirtyBitmap.forBytes(from.memory().sizeBytes());
@@ -192,7 +192,7 @@ class QemuMachineTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void aGuestThatIsSavedAsSoonAsItIsStartedBootsWhereItsKernelIsNot(boolean handedOver) throws Exception {
+    void guestSavedRightAfterStartBootsWithoutItsKernelFile(boolean handedOver) throws Exception {
         QemuMachine to = machine(spec("to"));
         QemuMachine from = machine(counting("from"));
         done(from.resume());
@@ -216,7 +216,7 @@ class QemuMachineTest {
     }
 
     @Test
-    void aGuestThatStandsStillIsSavedAgainAndAfterItWentOnAsItIsThen() throws Exception {
+    void savedStateIsReusedWhilePausedAndRenewedAfterResume() throws Exception {
         QemuMachine from = running("from");
         done(from.pause());
         MachineState state = done(from.saveState());
@@ -237,7 +237,7 @@ class QemuMachineTest {
     }
 
     @Test
-    void clonesOfABaseShareItAndGoTheirOwnWays() throws Exception {
+    void clonesShareTheirBaseAndDiverge() throws Exception {
         Based based = base();
         byte[] all = Files.readAllBytes(based.base());
         List<QemuMachine> clones = new ArrayList<>();
@@ -251,7 +251,7 @@ class QemuMachineTest {
     }
 
     @Test
-    void aCloneThatIsSavedGoesOnAsAnotherCloneAndInMemoryOfItsOwn() throws Exception {
+    void savedCloneResumesAsACloneOrInPrivateMemory() throws Exception {
         Based based = base();
         QemuMachine clone = clone("clone", based);
         long counter = pausedAfter(clone, based.counter() + 1000);
@@ -325,12 +325,12 @@ class QemuMachineTest {
     }
 
     @Test
-    void aGuestIsHandedOverByWhatItsLogTells() throws Exception {
+    void guestMigratesUsingItsDirtyLog() throws Exception {
         handOver(running("from"), machine(spec("to")));
     }
 
     @Test
-    void aCloneThatIsHandedOverGoesOnSharingItsBase() throws Exception {
+    void migratedCloneKeepsSharingItsBase() throws Exception {
         Based based = base();
         QemuMachine to = machine(spec("to").withBase(based.base()));
         handOver(clone("from", based), to);
@@ -381,7 +381,7 @@ class QemuMachineTest {
     }
 
     @Test
-    void aGuestWhoseHandingOverFailsStandsStillAndCanGoOn() throws Exception {
+    void failedHandoverLeavesTheGuestPausedAndResumable() throws Exception {
         QemuMachine machine = running("a");
         Runnable failure = () -> {
             throw new IllegalStateException("the target is gone");
@@ -405,7 +405,7 @@ class QemuMachineTest {
     }
 
     @Test
-    void aQemuThatStartsWhileItsMemoryIsFilledAndFailsSaysSoBeforeAnyStateComes() throws Exception {
+    void backgroundStartFailureIsReportedBeforeRestore() throws Exception {
         MachineSpec spec = spec("bad");
         QemuMachine machine = QemuMachine.create(
                 new QemuSpec(
@@ -475,12 +475,12 @@ class QemuMachineTest {
     }
 
     @Test
-    void aQemuThatDiesIsToldAtOnceAndOneThatIsDestroyedIsGone() throws Exception {
+    void qemuDeathIsReportedAndDestroyStopsTheProcess() throws Exception {
         running("killed");
         ProcessHandle.of(processes.take()).orElseThrow().destroyForcibly();
         MachineStatus end = awaitEnd();
         assertEquals(Phase.FAILED, end.phase());
-        assertEquals("QEMU ended of signal 9", end.reason());
+        assertEquals("QEMU exited on signal 9", end.reason());
         QemuMachine machine = running("destroyed");
         long pid = processes.take();
         done(machine.destroy());
@@ -493,7 +493,7 @@ class QemuMachineTest {
     }
 
     @Test
-    void whatQemuCannotStartIsToldInItsWords() throws Exception {
+    void startFailureIncludesQemusMessage() throws Exception {
         MachineSpec spec = spec("bad").withBoot(BootSpec.of(Files.write(dir.resolve("no-kernel"), new byte[100]), ""));
         String text = assertThrows(IOException.class, () -> machine(spec)).getMessage();
         assertTrue(text.startsWith("QEMU did not start: ") && text.contains("kernel"), text);
@@ -508,7 +508,7 @@ class QemuMachineTest {
         damaged[damaged.length / 2] ^= 1;
         QemuMachine to = machine(spec("to"));
         assertTrue(refused(to, damaged).contains("damaged"), refused(to, damaged));
-        assertTrue(refused(to, new byte[7]).contains("not of QEMU"));
+        assertTrue(refused(to, new byte[7]).contains("not created by QEMU"));
         QemuState kind = new QemuState(MEMORY_MIB, 1, Accelerator.TCG);
         MachineState cut = kind.seal(Arrays.copyOf(kind.open(state), 2000));
         String words = refused(to, cut.bytes());

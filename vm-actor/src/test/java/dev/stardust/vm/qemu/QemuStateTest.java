@@ -46,16 +46,16 @@ class QemuStateTest {
     }
 
     @Test
-    void aStateOfAnotherKindOfMachineIsRefusedInWords() {
+    void rejectsStateOfAnotherMachineWithAReason() {
         assertEquals(
-                "the saved machine state is of qemu/tcg; this machine runs on qemu/kvm: start it on a host that has"
-                        + " qemu/tcg",
+                "the saved machine state was created on qemu/tcg, but this host uses qemu/kvm: start the VM"
+                        + " on a host that has qemu/tcg",
                 refused(new QemuState(16, 2, Accelerator.KVM), golden()));
         assertTrue(refused(new QemuState(32, 2, Accelerator.TCG), golden()).contains("16 MiB and 2 vCPUs"));
-        assertTrue(refused(new QemuState(16, 1, Accelerator.TCG), golden()).contains("this one has 16 and 1"));
+        assertTrue(refused(new QemuState(16, 1, Accelerator.TCG), golden()).contains("this VM has 16 MiB and 1 vCPUs"));
         byte[] newer = golden();
         newer[16] = 77;
-        assertTrue(refused(KIND, newer).contains("is of qemu/accelerator-77;"), refused(KIND, newer));
+        assertTrue(refused(KIND, newer).contains("created on qemu/accelerator-77,"), refused(KIND, newer));
     }
 
     private static String refused(QemuState kind, byte[] state) {

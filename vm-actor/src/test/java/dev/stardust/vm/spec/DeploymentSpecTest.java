@@ -133,14 +133,14 @@ class DeploymentSpecTest {
     }
 
     @Test
-    void volumesAreNamedAndHaveAFolderOfTheGuest() {
+    void volumesHaveANameAndAMountPoint() {
         assertEquals(
                 List.of(new VolumeMount("data", "/data", false, 0), new VolumeMount("l.1", "/var/log", true, 2048)),
                 volumes("{name: data, path: /data}, {name: l.1, path: /var/log, readOnly: true, size: 2GiB}"));
     }
 
     @Test
-    void foldersOfTheHostStandBesideVolumes() {
+    void hostDirectoriesAndVolumesCanBeMixed() {
         String text = "name: d\nvms:\n- {name: a, count: 2, memory: 8MiB, volumes: [{folder: /srv/a b, path: /b},"
                 + " {name: v, path: /v, readOnly: true}, {folder: /, path: /host, readOnly: true}]}";
         Extras extras = DeploymentSpec.parse("f", text).vms().get(1).extras();
@@ -155,29 +155,29 @@ class DeploymentSpecTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "{name: /srv, path: /data}|a folder of the host is 'folder'",
+                "{name: /srv, path: /data}|to mount a host directory, use 'folder'",
                 "{folder: srv, path: /data}|an absolute path",
                 "{folder: /srv/../etc, path: /data}|an absolute path",
                 "{folder: /srv}|vms[0].volumes[0].path",
                 "{folder: /srv, path: /data, size: 1GiB}|unknown field",
-                "{folder: /srv, name: a, path: /data}|leave 'name' or 'folder' out",
+                "{folder: /srv, name: a, path: /data}|or 'folder' (a host directory), not both",
                 "{folder: /srv, path: /a}, {name: b, path: /a}|already",
                 "{name: data}|vms[0].volumes[0].path",
-                "{name: data, path: /proc/x}|a volume's path",
-                "{name: data, path: /a, size: 1MiB}|a volume's size",
+                "{name: data, path: /proc/x}|a mount point must be",
+                "{name: data, path: /a, size: 1MiB}|a volume size must be",
                 "{name: data, path: /a}, {name: data, path: /b}|already",
                 "{name: a, path: /a}, {name: b, path: /a}|already"
             })
-    void aVolumeThatCannotBeIsToldWithItsField(String fields, String why) {
+    void invalidVolumeErrorNamesItsField(String fields, String why) {
         SpecException refused = assertThrows(SpecException.class, () -> volumes(fields));
         assertTrue(refused.getMessage().contains(why), refused.getMessage());
     }
 
     @Test
-    void severalVmsOnlyReadAVolume() {
+    void replicasCanShareAVolumeOnlyReadOnly() {
         String text = "name: d\nvms:\n- {name: a, count: 2, memory: 8MiB, volumes: [{name: v, path: /v}]}";
         SpecException refused = assertThrows(SpecException.class, () -> DeploymentSpec.parse("f", text));
-        assertTrue(refused.getMessage().contains("one VM at a time writes"), refused.getMessage());
+        assertTrue(refused.getMessage().contains("share a volume only read-only"), refused.getMessage());
         assertEquals(
                 2,
                 DeploymentSpec.parse("f", text.replace("path: /v", "path: /v, readOnly: true"))
@@ -237,7 +237,7 @@ class DeploymentSpecTest {
     }
 
     @Test
-    void everyErrorIsToldAtOnceWithItsPlaceAndTheNearestField() {
+    void reportsAllErrorsWithPositionsAndSuggestions() {
         String text =
                 """
                 name: demo
@@ -255,38 +255,41 @@ class DeploymentSpecTest {
         assertEquals(
                 List.of(
                         "d.yaml:4:5: vms[0].memroy: unknown field; did you mean memory?",
-                        "d.yaml:5:11: vms[0].cpus: a whole number is needed, 1 to 32 are allowed, this is '33'",
-                        "d.yaml:6:11: vms[1].name: a name of 1 to 40 of a-z, 0-9 and - is needed, this is 'Web_2'",
-                        "d.yaml:7:13: vms[1].memory: memory like 256MiB or 1GiB is needed, from 8MiB to 4194304MiB, this is '4097GiB'",
-                        "d.yaml:9:9: vms[1].disks[0].image: this field is needed: an image's name",
+                        "d.yaml:5:11: vms[0].cpus: expected an integer from 1 to 32, got '33'",
+                        "d.yaml:6:11: vms[1].name: expected a name of 1 to 40 characters from a-z, 0-9 and -, got"
+                                + " 'Web_2'",
+                        "d.yaml:7:13: vms[1].memory: expected a memory size like 256MiB or 1GiB (from 8MiB to"
+                                + " 4194304MiB), got '4097GiB'",
+                        "d.yaml:9:9: vms[1].disks[0].image: missing required field: expected an image name",
                         "d.yaml:9:10: vms[1].disks[0].imagee: unknown field; did you mean image?",
-                        "d.yaml:10:5: vms[1].zzz: unknown field; known are name, count, image, base, memory, cpus, cpu,"
+                        "d.yaml:10:5: vms[1].zzz: unknown field; valid fields are name, count, image, base, memory,"
+                                + " cpus, cpu,"
                                 + " kernel, initrd, args, fastBoot, cmdline, boot, isoEntry, modules, diskSize, disks, networks, rng, vsock, balloon, cd, console, volumes, restart, restartFrom, rebalance, priority, placement,"
                                 + " isolation, labels, spread, hypervisor, command, env, workdir, user, secrets, tty, stdin, health,"
                                 + " hostname, hosts, dns, tmpfs, readOnly, stopSignal, stopTimeoutS, snapshots",
-                        "d.yaml:11:1: replicas: unknown field; known are name, vms, spread, update"),
+                        "d.yaml:11:1: replicas: unknown field; valid fields are name, vms, spread, update"),
                 errors("d.yaml", text));
     }
 
     @Test
     void eachLimitIsChecked() {
         refused("memory: 7MiB", "from 8MiB to 4194304MiB");
-        refused("memory: 5", "memory like 256MiB");
-        refused("memory: lots", "memory like 256MiB");
+        refused("memory: 5", "a memory size like 256MiB");
+        refused("memory: lots", "a memory size like 256MiB");
         refused("memory: 8MiB\n    count: 0", "1 to 1000");
         refused("memory: 8MiB\n    count: 1001", "1 to 1000");
         refused(
                 "memory: 8MiB\n    restart: often",
-                "never, always, unless-stopped or on-failure[:N] is needed, this is 'often'");
+                "expected never, always, unless-stopped or on-failure[:N], got 'often'");
         refused("memory: 8MiB\n    isolation: none", "shared or strict");
         refused("memory: 8MiB\n    args: " + "x".repeat(2048), "at most 2047 bytes");
         refused("memory: 8MiB\n    args: \"a\\nb\"", "printable ASCII");
         refused("memory: 8MiB\n    spread: often", "true or false");
         refused("memory: 8MiB\n    kernel: guest.elf", "absolute path");
         refused("memory: 8MiB\n    labels: {a: [1]}", "label");
-        refused("memory: 8MiB\n    memory: 9MiB", "there twice");
+        refused("memory: 8MiB\n    memory: 9MiB", "duplicate field");
         refused("memory: 8MiB\n    networks: [" + "{},".repeat(5) + "]", "at most 4 items");
-        refused("memory: 8MiB\n    count: 2\n    networks: [{ports: [80:80]}]", "several VMs cannot share it");
+        refused("memory: 8MiB\n    count: 2\n    networks: [{ports: [80:80]}]", "replicas cannot share this value");
         refused("memory: 8MiB\n    disks: [" + "{image: a},".repeat(9) + "]", "at most 8 items");
         assertTrue(errors("f", "name: d\nvms: [{name: " + "a".repeat(39) + ", count: 9, memory: 8MiB}]")
                 .get(0)
@@ -300,23 +303,23 @@ class DeploymentSpecTest {
     @Test
     void eachLimitOfANetworkIsChecked() {
         for (String[] network : new String[][] {
-            {"type: host", "nat or bridged is needed"},
-            {"type: bridged", "this field is needed for a bridged network"},
-            {"type: bridged, bridge: br/0", "the name of a bridge on the hosts is needed"},
-            {"bridge: br0", "a network of type nat has no bridge"},
-            {"mac: 01:00:00:00:00:00", "its first byte even, is needed"},
+            {"type: host", "expected nat or bridged"},
+            {"type: bridged", "missing required field for 'type: bridged'"},
+            {"type: bridged, bridge: br/0", "expected the name of a bridge on the hosts"},
+            {"bridge: br0", "a nat network has no bridge"},
+            {"mac: 01:00:00:00:00:00", "expected a MAC address with an even first byte"},
             {"mtu: 575", "576 to 9000"},
-            {"limit: 100", "like 100Mbit is needed"},
-            {"limit: 0Mbit", "like 100Mbit is needed"},
-            {"ports: [80]", "like 8080:80 are needed, this is '80'"},
-            {"ports: [80:65536]", "like 8080:80 are needed"},
-            {"ports: [80-82:80-81]", "like 8080:80 are needed"},
-            {"ports: [82-80:82-80]", "like 8080:80 are needed"},
-            {"ports: [65530-65536:1-7]", "like 8080:80 are needed"},
-            {"ports: ['53:53/sctp']", "this is '53:53/sctp'"},
-            {"ports: ['[::1]:80:80']", "networks of guests are IPv4 only"},
-            {"ports: [100-116:100-116]", "at most 16 ports are allowed, these are 17"},
-            {"type: bridged, bridge: br0, ports: [80:80]", "to networks of type nat only"},
+            {"limit: 100", "like 100Mbit, got"},
+            {"limit: 0Mbit", "like 100Mbit, got"},
+            {"ports: [80]", "like 8080:80 or 8000-8003:80-83, got '80'"},
+            {"ports: [80:65536]", "expected the same number of host and guest ports"},
+            {"ports: [80-82:80-81]", "expected the same number of host and guest ports"},
+            {"ports: [82-80:82-80]", "expected the same number of host and guest ports"},
+            {"ports: [65530-65536:1-7]", "expected the same number of host and guest ports"},
+            {"ports: ['53:53/sctp']", "got '53:53/sctp'"},
+            {"ports: ['[::1]:80:80']", "on IPv4 only"},
+            {"ports: [100-116:100-116]", "expected at most 16 ports, got 17"},
+            {"type: bridged, bridge: br0, ports: [80:80]", "only on a network with 'type: nat'"},
             {"port: [80:80]", "did you mean ports?"}
         }) {
             refused("memory: 8MiB\n    networks: [{" + network[0] + "}]", network[1]);
@@ -326,23 +329,23 @@ class DeploymentSpecTest {
     @Test
     void aNameTwiceIsRefusedAlsoWhenItComesFromACount() {
         assertEquals(
-                List.of("f:4:9: vms[1].name: the name a-2 is taken by vms[0]"),
+                List.of("f:4:9: vms[1].name: the name a-2 is already used by vms[0]"),
                 errors("f", "name: d\nvms:\n- {name: a, count: 2, memory: 8MiB}\n- name: a-2\n  memory: 8MiB\n"));
     }
 
     @Test
-    void whatIsNoPlainDocumentIsRefusedWithItsPlace() {
+    void rejectsUnsupportedSyntaxWithItsPosition() {
         assertTrue(errors("f.yaml", "name: [a").get(0).startsWith("f.yaml:1:9: "));
         assertEquals(List.of("f.yaml: the document is empty"), errors("f.yaml", "# nothing\n"));
         assertTrue(errors("f.yaml", "name: a\nvms: []\n---\nname: b\n").get(0).contains("second document"));
         assertTrue(errors("f.yaml", "name: &x a\nvms: *x\n").get(0).contains("aliases"));
         assertTrue(errors("f.yaml", "name: !!java.lang.String a\n").get(0).contains("tags"));
         assertTrue(errors("f.json", "{\"name\": }").get(0).startsWith("f.json:1:10: "));
-        assertTrue(errors("f.yaml", "- a\n").get(0).contains("a map of fields is needed"));
+        assertTrue(errors("f.yaml", "- a\n").get(0).contains("expected a map of fields"));
         assertTrue(errors("f.yaml", "[".repeat(1000)).get(0).contains("depth"));
         assertTrue(errors("f.yaml", "x".repeat(NodeParser.MAX_CHARACTERS + 1))
                 .get(0)
-                .contains("longer"));
+                .contains("too long"));
     }
 
     @Property(tries = 1000, seed = "1")

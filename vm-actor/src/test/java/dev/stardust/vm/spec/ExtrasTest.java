@@ -20,7 +20,7 @@ class ExtrasTest {
 
     /** What files say of VMs is compared by digests of this. */
     @Test
-    void theRegistrySaysTheSameOfThemAsEver() {
+    void storedJsonIsStable() {
         assertEquals(NONE, Json.write(Extras.NONE));
         Extras all = Json.read(ALL, Extras.class);
         assertEquals(ALL, Json.write(all));
@@ -39,7 +39,7 @@ class ExtrasTest {
     }
 
     @Test
-    void whatOlderVersionsLeftOutAndNewerOnesAddedDoesNoHarm() {
+    void toleratesMissingAndUnknownFields() {
         assertEquals(Extras.NONE, Json.read(NONE, Extras.class));
         assertEquals(Extras.NONE, Json.read("{}", Extras.class));
         assertEquals(Extras.NONE, Json.read("{\"cd\":null,\"gpu\":{\"memory\":8}}", Extras.class));

@@ -35,9 +35,9 @@ class FastBootTest {
             delimiter = '|',
             value = {
                 "image: x, fastBoot: {paralel: true}|did you mean parallel",
-                "kernel: /k, fastBoot: {}|Linux of an image"
+                "kernel: /k, fastBoot: {}|Linux booted from an image"
             })
-    void whatWouldHaveNoEffectIsRefused(String fields, String words) {
+    void rejectsSettingsWithoutEffect(String fields, String words) {
         String why = assertThrows(SpecException.class, () -> boot(fields)).getMessage();
         assertTrue(why.contains(words), why);
     }

@@ -26,13 +26,13 @@ class MemorySizeTest {
         "1.3G, 1331",
         "100k, 0"
     })
-    void sizesAreWhatPeopleMean(String text, long mib) {
+    void parsesCommonSizeNotations(String text, long mib) {
         assertEquals(OptionalLong.of(mib), MemorySize.mib(text));
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "M", "-5M", "1,5G", "512 bytes", "512B", "1e3M", "0x10M", "5M5", "9999999999999M"})
-    void othersAreNone(String text) {
+    void rejectsOtherText(String text) {
         assertEquals(OptionalLong.empty(), MemorySize.mib(text));
     }
 }

@@ -20,7 +20,7 @@ class RulesTest {
     }
 
     @Test
-    void aFileThatSaysNothingLeavesItsVmsAlone() {
+    void defaultsToNoRules() {
         assertEquals(Rules.NONE, rules("memory: 64MiB"));
         assertEquals(Rules.NONE, rules("restart: never"));
         assertEquals(Rules.NONE, rules("restart: no"));
@@ -54,13 +54,13 @@ class RulesTest {
             value = {
                 "restart: sometimes | unless-stopped",
                 "restart: 'on-failure:0' | on-failure[:N]",
-                "restartFrom: image | add 'restart: always'",
-                "restart: always, restartFrom: snapshot | it takes a schedule",
+                "restartFrom: image | such as 'restart: always'",
+                "restart: always, restartFrom: snapshot | needs scheduled snapshots",
                 "priority: 1001 | priority",
                 "placement: {near: b} | near",
                 "placement: {require: {'a b': c}} | label"
             })
-    void whatIsWrongIsNamed(String fields, String told) {
+    void errorNamesTheInvalidRule(String fields, String told) {
         String message = assertThrows(SpecException.class, () -> rules(fields)).getMessage();
         assertTrue(message.contains(told), message);
     }

@@ -31,7 +31,7 @@ class SnapshotPolicyTest {
 
     @ParameterizedTest
     @CsvSource({"30s, 30", "15 m, 900", "6h, 21600", "9999d, 863913600", "hourly, 3600", "daily, 86400"})
-    void timesAreReadAsPeopleWriteThem(String every, long seconds) {
+    void parsesIntervals(String every, long seconds) {
         assertEquals(new SnapshotPolicy(seconds, 3, 0, 0, Keeping.WHOLE), policy("every: " + every));
     }
 
@@ -45,18 +45,18 @@ class SnapshotPolicyTest {
                 "every: 1h, level: 20",
                 "every: 1h, keep: 1"
             })
-    void whatCannotBeIsRefusedAtItsField(String fields) {
+    void errorNamesTheInvalidField(String fields) {
         String said = assertThrows(SpecException.class, () -> policy(fields)).getMessage();
         assertTrue(said.contains("snapshots."), said);
     }
 
     @Test
-    void anotherPolicyIsNoOtherVm() {
+    void changingThePolicyDoesNotChangeTheVm() {
         assertEquals(Json.write(vm("cpus: 1")), Json.write(vm("snapshots: {every: 1h}")));
     }
 
     @Test
-    void afterDaysEachRuleHasKeptItsOwn() {
+    void eachRetentionRuleKeepsItsSnapshots() {
         SnapshotPolicy policy = policy("every: 20m, keepLast: 2, keepHourly: 3, keepDaily: 3");
         Map<String, Instant> made = new TreeMap<>();
         for (Instant now = BEGIN; now.isBefore(BEGIN.plus(Duration.ofDays(5))); now = now.plusSeconds(60)) {
@@ -69,7 +69,7 @@ class SnapshotPolicyTest {
     }
 
     @Test
-    void oneByAWrongClockNeitherHoldsOthersUpNorTakesTheirPlace() {
+    void futureSnapshotNeitherDelaysNorDisplacesOthers() {
         SnapshotPolicy policy = policy("every: 1h, keepLast: 1");
         Instant future = BEGIN.plus(Duration.ofDays(365));
         assertTrue(policy.isDue(List.of(future), BEGIN));

@@ -17,26 +17,26 @@ import org.junit.jupiter.params.provider.ValueSource;
 class VolumeMountTest {
     @ParameterizedTest
     @ValueSource(strings = {"a", "0", "pg-data", "a.b_c-d"})
-    void aNameThatCanBe(String name) {
+    void acceptsValidNames(String name) {
         assertEquals("", VolumeMount.wrongName(name));
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "A", "-a", "_a", "a/b", "a b", "\u00e4", "a\n"})
-    void aNameThatCannotBe(String name) {
-        assertTrue(VolumeMount.wrongName(name).contains("a volume's name"), name);
+    void rejectsInvalidNames(String name) {
+        assertTrue(VolumeMount.wrongName(name).contains("a volume name"), name);
     }
 
     @Test
-    void namesAreNotLong() {
+    void limitsNameLength() {
         assertEquals("", VolumeMount.wrongName("a".repeat(63)));
         assertFalse(VolumeMount.wrongName("a".repeat(64)).isEmpty());
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"/srv", "./srv", "..", ".hidden"})
-    void aFolderOfTheHostIsNoVolume(String name) {
-        assertTrue(VolumeMount.wrongName(name).contains("a folder of the host is 'folder'"), name);
+    void rejectsHostPathAsVolumeName(String name) {
+        assertTrue(VolumeMount.wrongName(name).contains("to mount a host directory, use 'folder'"), name);
     }
 
     @ParameterizedTest
@@ -57,19 +57,19 @@ class VolumeMountTest {
                 "/run/secrets",
                 "/a\nb"
             })
-    void aPathThatCannotBe(String path) {
+    void rejectsInvalidMountPoints(String path) {
         assertFalse(VolumeMount.wrongPath(path).isEmpty(), path);
     }
 
     @Test
-    void aPathMayLookLikeTheSystems() {
+    void acceptsPathsThatOnlyResembleSystemDirectories() {
         List.of("/data", "/processes", "/devices/x", "/a b/c", "/var/run").forEach(path -> {
             assertEquals("", VolumeMount.wrongPath(path), path);
         });
     }
 
     @Property(seed = "1")
-    void aPathThatCanBeIsWrittenInOneWayOnly(@ForAll @Chars({'/', '.', 'a'}) @StringLength(max = 12) String text) {
+    void validMountPointsAreNormalized(@ForAll @Chars({'/', '.', 'a'}) @StringLength(max = 12) String text) {
         boolean wanted = text.matches("(/[^/]+)+") && !(text + "/").contains("/./") && !(text + "/").contains("/../");
         assertEquals(wanted, VolumeMount.wrongPath(text).isEmpty(), text);
     }

@@ -58,7 +58,7 @@ class WorkloadTest {
     }
 
     @Test
-    void whatAGuestIsLikeIsReadAndWhatIsNotSaidLeavesNoTrace() {
+    void parsesGuestSettingsAndOmitsUnsetOnes() {
         GuestSetup setup = vm("image: i, hostname: box, hosts: {db: 10.0.0.5, gw: host-gateway}, dns: [1.1.1.1, '::1'],"
                         + " tmpfs: [/a, '/b:size=4m,exec'], readOnly: true, stopSignal: SIGINT, stopTimeoutS: 0")
                 .workload()
@@ -87,13 +87,13 @@ class WorkloadTest {
         "stopTimeoutS: -1, stopTimeoutS",
         "diskSize: 1x, diskSize"
     })
-    void whatCannotBeIsToldWithItsField(String fields, String field) {
+    void errorNamesTheInvalidField(String fields, String field) {
         SpecException refused = assertThrows(SpecException.class, () -> vm("image: i, " + fields));
         assertTrue(refused.getMessage().contains("vms[0]." + field + ": "), refused.getMessage());
     }
 
     @Test
-    void wordsThatAreTruthsInYamlStayWordsWhereATextIsWanted() {
+    void yamlBooleansStayStringsInStringFields() {
         Map<String, String> env = vm("image: i, env: {A: on, B: no, C: Yes, D: True, E: 010, F: 1e3, G: 12:30}")
                 .workload()
                 .variables();
@@ -111,7 +111,7 @@ class WorkloadTest {
 
     @ParameterizedTest
     @CsvSource({"0", "65", "SIG", "RTMIN+40", "nonsense"})
-    void noSignalIsNone(String text) {
+    void rejectsUnknownSignals(String text) {
         assertEquals(Optional.empty(), Signals.number(text));
     }
 }

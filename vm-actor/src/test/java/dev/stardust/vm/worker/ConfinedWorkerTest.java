@@ -127,7 +127,7 @@ class ConfinedWorkerTest {
     }
 
     @Test
-    void aConfinedWorkerBreaksOutNowhere() throws Exception {
+    void confinedWorkerCannotEscape() throws Exception {
         assumeTrue(Landlock.abi() > 0, "this kernel has no Landlock");
         RemoteMachine machine = machine(true, true);
         Map<BreakOut, Integer> expected = new EnumMap<>(BreakOut.class);
@@ -167,7 +167,7 @@ class ConfinedWorkerTest {
     }
 
     @Test
-    void aVsockForTheAgentAloneOpensNoDoor() throws Exception {
+    void agentOnlyVsockDoesNotAllowHostConnections() throws Exception {
         Devices devices = new Devices(
                 List.of(), Map.of("vsock", JsonNodeFactory.instance.objectNode().put("agent", "/v")));
         assertEquals(EPERM, attempt(machine(true, true, devices), BreakOut.CONNECT_TO_A_UNIX_SOCKET));
@@ -255,7 +255,7 @@ class ConfinedWorkerTest {
     }
 
     @Test
-    void aCrashEndsTheWorkerAndIsWrittenDown() throws Exception {
+    void crashStopsTheWorkerAndWritesAReport() throws Exception {
         Path file = data.resolve("vms/crash.log");
         RemoteMachine machine = machine(true, false, "-XX:ErrorFile=" + file);
         var unanswered = machine.request("crash", Map.of(), Duration.ofSeconds(LIMIT_S));

@@ -61,7 +61,7 @@ class FramesTest {
     }
 
     @Test
-    void aStreamCutInsideAFrameIsNoEnd() throws IOException {
+    void truncatedFrameIsAnError() throws IOException {
         byte[] whole = written(new byte[] {1, 2, 3});
         for (int cut = 1; cut < whole.length; cut++) {
             byte[] part = java.util.Arrays.copyOf(whole, cut);

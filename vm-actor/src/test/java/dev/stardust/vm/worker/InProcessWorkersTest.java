@@ -28,7 +28,7 @@ class InProcessWorkersTest {
     Path data;
 
     @Test
-    void aWorkerHereServesAGuestAndTakesItAlongWhenItIsKilled() throws Exception {
+    void inProcessWorkerRunsAGuestAndDestroysItWhenKilled() throws Exception {
         Workers workers;
         try (InProcessWorkers launcher = new InProcessWorkers(Map::of)) {
             workers = await(Workers.open(settings(), listener(), launcher));

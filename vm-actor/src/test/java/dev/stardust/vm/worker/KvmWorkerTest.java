@@ -133,7 +133,7 @@ class KvmWorkerTest {
     }
 
     @Test
-    void aGuestBeatsPausesGoesOnAndIsDestroyed() throws Exception {
+    void guestRunsPausesResumesAndIsDestroyed() throws Exception {
         RemoteMachine machine = await(workers.create(spec("a", kernel, "hb_ms=100"), false));
         assertEquals(Phase.CREATED, await(machine.status()).phase());
         await(machine.resume());
@@ -269,7 +269,7 @@ class KvmWorkerTest {
     }
 
     @Test
-    void aGuestReadsItsDiskWhileItsChunksCome() throws Exception {
+    void guestReadsItsDiskDuringLazyLoading() throws Exception {
         byte[] image = new byte[1 << 20];
         new Random(4).nextBytes(image);
         Path extents = folder("a").resolve("disk-0.extents");
@@ -357,7 +357,7 @@ class KvmWorkerTest {
     }
 
     @Test
-    void aGuestGoesOnWithoutItsNodeAndIsFoundAgain() throws Exception {
+    void guestSurvivesANodeRestart() throws Exception {
         RemoteMachine machine = await(workers.create(spec("a", kernel, "hb_ms=100"), false));
         await(machine.resume());
         workers.close();
@@ -385,7 +385,7 @@ class KvmWorkerTest {
 
     @Test
     @Tag("soak")
-    void aGuestThatAttacksItsDevicesIsToldOfAndHarmsNobodyElse() throws Exception {
+    void deviceFaultsAreReportedAndDoNotAffectOtherGuests() throws Exception {
         RemoteMachine other = await(workers.create(spec("other", kernel, "hb_ms=100"), false));
         await(other.resume());
         DiskFiles disk = disk("attacker", "disk-0", false);
@@ -472,7 +472,7 @@ class KvmWorkerTest {
     }
 
     @Test
-    void aMachineThatCannotBeMadeIsToldAndLeavesNothing() throws Exception {
+    void failedCreationIsReportedAndLeavesNothing() throws Exception {
         MachineFailure noKernel = failure(spec("a", Path.of("none.elf"), ""));
         assertTrue(noKernel.message().contains("none.elf"), noKernel.message());
         RemoteMachine machine = await(workers.create(spec("a", kernel, "hb_ms=100"), false));

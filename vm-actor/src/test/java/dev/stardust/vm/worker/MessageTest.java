@@ -40,7 +40,7 @@ class MessageTest {
             "INCOMING");
 
     @Test
-    void messagesComeBackAsTheyWere() throws IOException {
+    void messagesRoundTrip() throws IOException {
         Message.Request request = new Message.Request(7, "create", WorkerCodec.toTree(SPEC));
         Message.Request read = (Message.Request) Message.decode(request.encode());
         assertEquals(7, read.id());
@@ -99,7 +99,7 @@ class MessageTest {
     }
 
     @Test
-    void aBodyThatDoesNotFitIsToldByField() {
+    void invalidBodyErrorNamesTheField() {
         ObjectNode body = JsonNodeFactory.instance.objectNode().put("vm", "a").put("epoch", "x");
         WorkerException e = assertThrows(WorkerException.class, () -> WorkerCodec.fromTree(body, Protocol.Vm.class));
         assertEquals(WorkerException.Code.BAD_REQUEST, e.code());

@@ -89,7 +89,7 @@ class OlderWorkerTest {
     }
 
     @Test
-    void itsMachinesDoWhatTheyDid() throws Exception {
+    void existingMachinesKeepWorking() throws Exception {
         RemoteMachine machine = workers.machine("t1").orElseThrow();
         assertEquals(older.pid(), machine.workerPid());
         assertEquals(Phase.RUNNING, await(machine.status()).phase());
@@ -104,17 +104,18 @@ class OlderWorkerTest {
     }
 
     @Test
-    void whatItDoesNotKnowIsRefusedWithAWayOut() {
+    void unsupportedOperationFailsWithAdvice() {
         RemoteMachine machine = workers.machine("t1").orElseThrow();
         WorkerException refused = assertThrows(
                 WorkerException.class, () -> await(machine.request("newer", Map.of(), Duration.ofSeconds(LIMIT_S))));
         assertEquals(
-                "the VM was started by an older Stardust, which cannot do that: stop it and start it again",
+                "the VM was started by an older Stardust version that does not support this operation: stop"
+                        + " the VM and start it again",
                 refused.getMessage());
     }
 
     @Test
-    void aNewMachineGetsAWorkerOfToday() throws Exception {
+    void newMachineGetsACurrentWorker() throws Exception {
         CreateMachine spec =
                 new CreateMachine("new", 1, 8, Cpus.ONE, Boot.of("/k", "x=1"), null, "/s", List.of(), Devices.NONE, "");
         assertNotEquals(older.pid(), await(workers.create(spec, false)).workerPid());

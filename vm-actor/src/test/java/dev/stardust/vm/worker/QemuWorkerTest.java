@@ -160,7 +160,7 @@ class QemuWorkerTest {
     }
 
     @Test
-    void noQemuOutlivesItsWorkerAndOneThatDiesIsTold() throws Exception {
+    void qemuDiesWithItsWorkerAndItsDeathIsReported() throws Exception {
         RemoteMachine killed = await(workers.start(spec("killed", kernel, null), true));
         until("QEMU runs", () -> qemus("killed").count() == 1);
         ProcessHandle.of(killed.workerPid()).orElseThrow().destroyForcibly();
@@ -172,7 +172,7 @@ class QemuWorkerTest {
         until("its end is told", () -> changed.stream()
                 .anyMatch(m -> m.vm().equals("dies")
                         && m.phase() == Phase.FAILED
-                        && m.reason().equals("QEMU ended of signal 9")));
+                        && m.reason().equals("QEMU exited on signal 9")));
     }
 
     @Test

@@ -47,7 +47,7 @@ class WorkerFileTest {
     }
 
     @Test
-    void aProcessIsToldFromALaterOneOfTheSamePid() throws Exception {
+    void detectsPidReuse() throws Exception {
         assertTrue(ProcessId.self().isAlive());
         assertFalse(new ProcessId(ProcessId.self().pid(), 1).isAlive());
         Process child = new ProcessBuilder("sleep", "1000").start();

@@ -86,7 +86,7 @@ class WorkerServerTest {
     }
 
     @Test
-    void aMachineIsMadeAndStartedInOneRequestOrIsNotThere() throws Exception {
+    void startRequestIsAtomic() throws Exception {
         WorkerClient client = greeted();
         ask(client, "start", spec("a"));
         assertEquals(
@@ -100,7 +100,7 @@ class WorkerServerTest {
     }
 
     @Test
-    void tagEpochAndMachinesAreToldToTheNextNode() throws Exception {
+    void reportsMachinesTagsAndEpochsToARestartedNode() throws Exception {
         WorkerClient first = greeted();
         ask(first, "create", spec("a"));
         ask(first, "setTag", new Protocol.SetTag("a", 1, 4, "OUTGOING"));
@@ -118,7 +118,7 @@ class WorkerServerTest {
     }
 
     @Test
-    void whatDoesNotFitIsRefusedAndTheMachineLivesOn() throws Exception {
+    void invalidRequestsDoNotAffectTheMachine() throws Exception {
         WorkerClient client = greeted();
         ask(client, "create", spec("a"));
         assertEquals(WorkerException.Code.UNKNOWN_OP, refusal(client, "fly", new Protocol.Vm("a", 1)));
@@ -181,7 +181,7 @@ class WorkerServerTest {
     }
 
     @Test
-    void operationsOfOtherModulesGetTheMachineAndCanTellEvents() throws Exception {
+    void extensionOperationsGetTheMachineAndCanEmitEvents() throws Exception {
         WorkerClient client = greeted();
         ask(client, "create", spec("a"));
         JsonNode reply = ask(client, "echo", new Protocol.Extension("a", 1, object().put("n", 5)));
@@ -201,7 +201,7 @@ class WorkerServerTest {
         assertEquals(WorkerException.Code.VERSION, WorkerException.of(newer).code());
         assertTrue(
                 newer.getMessage()
-                        .contains("protocol version " + Protocol.VERSION + ", the node " + (Protocol.VERSION + 1)),
+                        .contains("protocol version " + Protocol.VERSION + ", but the node uses " + (Protocol.VERSION + 1)),
                 newer.getMessage());
         ask(client, "hello", HELLO);
         WorkerClient other = connect();
@@ -214,7 +214,7 @@ class WorkerServerTest {
     }
 
     @Test
-    void connectionsThatSendNonsenseAreClosedAndTheMachineLivesOn() throws Exception {
+    void malformedMessagesCloseOnlyTheConnection() throws Exception {
         WorkerClient client = greeted();
         ask(client, "create", spec("a"));
         Random random = new Random(42);
@@ -237,7 +237,7 @@ class WorkerServerTest {
     }
 
     @Test
-    void aNodeThatDoesNotReadIsCutOffAndHoldsUpNobody() throws Exception {
+    void nodeThatStopsReadingIsDisconnected() throws Exception {
         WorkerClient client = greeted();
         ask(client, "create", spec("a"));
         try (SocketChannel deaf = raw()) {
@@ -263,7 +263,7 @@ class WorkerServerTest {
     }
 
     @Test
-    void anEmptyWorkerEndsWhenToldAndAFullOneOnlyByForce() throws Exception {
+    void shutdownNeedsForceIfTheWorkerHasMachines() throws Exception {
         WorkerClient client = greeted();
         ask(client, "create", spec("a"));
         ask(client, "shutdown", new Protocol.Shutdown(true));

@@ -75,7 +75,7 @@ class WorkersTest {
     }
 
     @Test
-    void aMachineThatBecomesAnotherVmsCountsItsUptimeAnew() throws Exception {
+    void renamingAMachineResetsItsUptime() throws Exception {
         workers = open(settings(50));
         RemoteMachine spare = create("spare");
         // A fake has always run for 1 ms.
@@ -84,7 +84,7 @@ class WorkersTest {
     }
 
     @Test
-    void theNextWorkerIsThereBeforeItIsNeeded() throws Exception {
+    void preStartsTheNextWorker() throws Exception {
         workers = open(settings(2));
         String first = create("a").workerId();
         assertEquals(Set.of(first), Set.of(data.resolve("workers").toFile().list()));
@@ -204,7 +204,7 @@ class WorkersTest {
     }
 
     @Test
-    void aFailedCreationIsToldAndItsNameFree() throws Exception {
+    void failedCreationIsReportedAndFreesTheName() throws Exception {
         workers = open(settings(50));
         WorkerException e =
                 assertThrows(WorkerException.class, () -> await(workers.create(spec("a", 1, "fail"), false)));
@@ -225,7 +225,7 @@ class WorkersTest {
     }
 
     @Test
-    void devicesAreLookedAtAndTheirFaultsTold() throws Exception {
+    void reportsDevicesAndTheirFaults() throws Exception {
         workers = open(settings(50));
         RemoteMachine a = create("a");
         await(a.tell("balloon", 5 << 20));
@@ -244,7 +244,7 @@ class WorkersTest {
     }
 
     @Test
-    void aTooLongPathIsRefusedByItsReason() {
+    void rejectsTooLongSocketPathWithAReason() {
         WorkerSettings deep = WorkerSettings.of(
                 data.resolve("d".repeat(90)),
                 "node-1",
@@ -256,7 +256,7 @@ class WorkersTest {
             workers = open(deep);
             create("a");
         });
-        assertTrue(e.getMessage().contains("choose a shorter data folder"), e.getMessage());
+        assertTrue(e.getMessage().contains("choose a data directory with a shorter path"), e.getMessage());
     }
 
     private RemoteMachine create(String vm) throws Exception {

@@ -14,8 +14,8 @@ import org.junit.jupiter.api.Test;
 /** With the rules that ufw 0.36.2 and firewalld 1.3.3 make on a fresh host, and what they add for the commands that are told. */
 class FirewallCheckTest {
     private static final String ALL =
-            "the firewall of this host drops guests' requests for addresses, guests' requests for"
-                    + " names, what guests send to other machines, what comes to ports that lead to guests; let it pass with: ";
+            "the firewall of this host drops DHCP requests from guests, DNS requests from guests,"
+                    + " outgoing traffic from guests, traffic to published ports; allow this traffic with: ";
 
     private static String file(String name) throws IOException {
         try (InputStream in = FirewallCheckTest.class.getResourceAsStream("/firewalls/" + name)) {
@@ -43,15 +43,15 @@ class FirewallCheckTest {
     void firewalldDropsAllButForwardedPortsUntilItsCommandIsTyped() throws IOException {
         String rules = file("firewalld.json");
         assertEquals(
-                "the firewall of this host drops guests' requests for addresses, guests' requests for names, what guests"
-                        + " send to other machines; let it pass with: firewall-cmd --permanent --zone=trusted"
+                "the firewall of this host drops DHCP requests from guests, DNS requests from guests, outgoing"
+                        + " traffic from guests; allow this traffic with: firewall-cmd --permanent --zone=trusted"
                         + " --change-interface=sdbr0 && firewall-cmd --reload",
                 FirewallCheck.ofNat("sdbr0", "", fresh(rules)));
         assertEquals("", FirewallCheck.ofNat("sdbr0", "", rules));
     }
 
     @Test
-    void dockersRulesAreMetInItsChainForOthers() {
+    void suggestsRulesInDockerUserChain() {
         String docker =
                 """
                 *filter
@@ -65,8 +65,8 @@ class FirewallCheckTest {
                 COMMIT
                 """;
         assertEquals(
-                "the firewall of this host drops what guests send to other machines, what comes to ports that lead to"
-                        + " guests; let it pass with: iptables -I DOCKER-USER -i sdbr0 -j ACCEPT; iptables -I DOCKER-USER"
+                "the firewall of this host drops outgoing traffic from guests, traffic to published ports;"
+                        + " allow this traffic with: iptables -I DOCKER-USER -i sdbr0 -j ACCEPT; iptables -I DOCKER-USER"
                         + " -o sdbr0 -j ACCEPT",
                 FirewallCheck.ofNat("sdbr0", docker.formatted(""), ""));
         String mended = "-A DOCKER-USER -o sdbr0 -j ACCEPT\n-A DOCKER-USER -i sdbr0 -j ACCEPT\n";
@@ -85,8 +85,8 @@ class FirewallCheckTest {
         assertEquals("", FirewallCheck.ofNat("sdbr0", "", chain + rule.formatted("==", "sdbr*") + "]}"));
         assertEquals("", FirewallCheck.ofNat("sdbr0", "", chain + rule.formatted("!=", "eth0") + "]}"));
         assertEquals(
-                "the firewall of this host drops guests' requests for names; let it pass with: iptables -I INPUT -i sdbr0"
-                        + " -p udp -m multiport --dports 53,67 -j ACCEPT",
+                "the firewall of this host drops DNS requests from guests; allow this traffic with:"
+                        + " iptables -I INPUT -i sdbr0" + " -p udp -m multiport --dports 53,67 -j ACCEPT",
                 FirewallCheck.ofNat(
                         "sdbr0",
                         "*filter\n:INPUT ACCEPT [0:0]\n-A INPUT -i eth0 -j DROP\n-A INPUT -p tcp -m tcp --tcp-flags"
@@ -96,16 +96,16 @@ class FirewallCheckTest {
     }
 
     @Test
-    void neighboursOnABridgeAreMetWhereTheFirewallSeesThem() throws IOException {
+    void checksTrafficBetweenGuestsOnABridge() throws IOException {
         assertEquals(
-                "the firewall of this host drops what neighbours on the bridge br0 send each other; let it pass with:"
-                        + " ufw route allow in on br0",
+                "the firewall of this host drops traffic between machines on the bridge br0; allow this"
+                        + " traffic with:" + " ufw route allow in on br0",
                 FirewallCheck.ofBridge("br0", file("ufw.rules"), ""));
         assertEquals("", FirewallCheck.ofBridge("sdbr0", file("ufw.rules"), ""));
     }
 
     @Test
-    void noRulesAreNoComplaint() {
+    void emptyRulesetReportsNoProblem() {
         assertEquals("", FirewallCheck.ofNat("sdbr0", "", ""));
         assertEquals(
                 "", FirewallCheck.ofNat("sdbr0", "*nat\n:INPUT DROP [0:0]\n", "{\"nftables\": [{\"metainfo\": {}}]}"));
