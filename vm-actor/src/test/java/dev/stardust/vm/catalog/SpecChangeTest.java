@@ -95,6 +95,15 @@ final class SpecChangeTest {
     }
 
     @Test
+    void savedStateIsReportedAsOneDifference() {
+        ResolvedSpec booted = spec(64, disks("a"), List.of());
+        ResolvedSpec saved = booted.saved(disks("a"), List.of(), "ram", "devices");
+        ResolvedSpec restored = new SnapshotEntry(saved, "", null, null, 0, 0).back("before");
+        assertEquals(List.of("saved memory"), SpecChange.differences(restored, booted));
+        assertEquals(List.of("base"), SpecChange.differences(booted, restored));
+    }
+
+    @Test
     void hostChosenAddressesAndHypervisorAreNotDifferences() {
         ResolvedSpec wanted = spec(64, disks("a"), List.of(nic(null, null)));
         ResolvedSpec made = wanted.withNetworks(List.of(nic("02:00:00:00:00:01", "10.0.0.2")))

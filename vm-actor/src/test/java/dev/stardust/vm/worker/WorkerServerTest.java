@@ -201,7 +201,8 @@ class WorkerServerTest {
         assertEquals(WorkerException.Code.VERSION, WorkerException.of(newer).code());
         assertTrue(
                 newer.getMessage()
-                        .contains("protocol version " + Protocol.VERSION + ", but the node uses " + (Protocol.VERSION + 1)),
+                        .contains("protocol version " + Protocol.VERSION + ", but the node uses "
+                                + (Protocol.VERSION + 1)),
                 newer.getMessage());
         ask(client, "hello", HELLO);
         WorkerClient other = connect();
