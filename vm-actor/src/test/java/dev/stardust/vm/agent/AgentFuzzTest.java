@@ -26,7 +26,9 @@ import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Nonsense from either side ends a connection at most. */
+/**
+ * Fuzzes both ends of the guest agent protocol. Malformed input may close the connection but must have no other effect.
+ */
 final class AgentFuzzTest {
     private static final long LIMIT_S = 30;
     private static final int NOBODY = 65534;
@@ -34,7 +36,7 @@ final class AgentFuzzTest {
     @TempDir
     Path dir;
 
-    /** The agent, built to notice every wrong access to memory, as somebody who can do nothing to this host. */
+    /** Runs an agent built with the address sanitizer, as an unprivileged user. */
     @Test
     void agentServesNextConnectionAfterMalformedInput() throws Exception {
         long seed = System.nanoTime();
@@ -64,7 +66,7 @@ final class AgentFuzzTest {
                     channel.configureBlocking(false);
                     channel.read(ByteBuffer.allocate(1 << 16));
                 } catch (IOException e) {
-                    // It hung up before all was written, as it may.
+                    // The agent may close the connection before everything is written.
                     assertTrue(process.isAlive(), e.getMessage());
                 }
             }
@@ -77,7 +79,7 @@ final class AgentFuzzTest {
         assertTrue(!log.contains("Sanitizer") && !log.contains("runtime error"), log);
     }
 
-    /** Mostly frames that could be some, since others are refused at once. */
+    /** Generates mostly well-formed frames, because others are rejected immediately. */
     private static byte[] nonsense(Random random) {
         java.io.ByteArrayOutputStream out = new java.io.ByteArrayOutputStream();
         if (random.nextInt(10) > 0) {
@@ -174,7 +176,7 @@ final class AgentFuzzTest {
         }
     }
 
-    /** A guest that answers whatever it likes: all that was asked of it ends, and nothing else happens. */
+    /** With random responses from the guest, every request must still complete or fail. */
     @Test
     void malformedGuestDataAtMostClosesTheConnection() throws Exception {
         long seed = System.nanoTime();

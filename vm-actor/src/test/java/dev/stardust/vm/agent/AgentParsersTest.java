@@ -19,7 +19,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What the agent reads that neither its host nor its guest vouches for: answers of DHCP servers, and disks. */
+/** Tests the guest agent's parsers for untrusted input: DHCP replies and disk headers. */
 final class AgentParsersTest {
     private static final int TRANSACTION = 0x01020304;
     private static final byte[] HARDWARE = {2, 0, 0, 0, 0, 9};

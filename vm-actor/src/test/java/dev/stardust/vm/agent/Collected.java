@@ -4,7 +4,7 @@ import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.CompletionStage;
 
-/** Keeps what a command writes; tells that it is dealt with at once, or not at all. */
+/** Collects a guest command's output, and either acknowledges it immediately or never. */
 final class Collected implements OutputListener {
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
     private final ByteArrayOutputStream errors = new ByteArrayOutputStream();
@@ -16,7 +16,7 @@ final class Collected implements OutputListener {
         this.consumes = consumes;
     }
 
-    /** Starts a command that this listens to. */
+    /** Starts a command whose output this object collects. */
     static CompletionStage<Execution> start(GuestAgent agent, GuestCommand command, Collected collected) {
         return agent.start(command, collected).thenApply(collected::with);
     }

@@ -16,7 +16,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** An agent that starts no process: its command writes and ends when the test says so. Serves one connection at a time, as agents do. */
+/**
+ * A fake guest agent that starts no process. The test controls its command's output and exit. Like the real agent, it
+ * serves one connection at a time.
+ */
 public final class FakeAgent implements AutoCloseable {
     private static final int PID = 7;
 
@@ -44,7 +47,7 @@ public final class FakeAgent implements AutoCloseable {
         thread.start();
     }
 
-    /** What it was asked for, in order. */
+    /** Returns the received requests, in order. */
     public synchronized List<String> asked() {
         return List.copyOf(asked);
     }
@@ -64,12 +67,12 @@ public final class FakeAgent implements AutoCloseable {
         return typed.toString();
     }
 
-    /** From now on commands cannot be started, for that reason of Linux. */
+    /** Makes later command starts fail with that errno. */
     public synchronized void refuse(int why) {
         errno = why;
     }
 
-    /** The command writes. */
+    /** Emits output from the command. */
     public synchronized void write(String text) throws IOException {
         written.append(text);
         for (int stream : attached) {
@@ -77,7 +80,7 @@ public final class FakeAgent implements AutoCloseable {
         }
     }
 
-    /** The command ends. */
+    /** Makes the command exit. */
     public synchronized void end(int with) throws IOException {
         state = "exited";
         code = with;

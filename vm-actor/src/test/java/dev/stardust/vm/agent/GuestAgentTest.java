@@ -29,7 +29,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The real agent, as a process of this host. What would change the host itself is not asked of it here. */
+/** Tests the real guest agent as a host process, using only operations that do not change the host. */
 final class GuestAgentTest {
     private static final long LIMIT_S = 30;
 
@@ -299,7 +299,8 @@ final class GuestAgentTest {
     void interruptedCopiesResumeUnlessTheFileChanged() throws Exception {
         Path source = sparse("source", 2);
         long modifiedMs = Files.getLastModifiedTime(source).toMillis();
-        // As if 600,000 bytes had come over before, of which one is wrong: it stays, for these are not sent again.
+        // Simulates a partial copy of 600,000 bytes with one wrong byte. The wrong byte proves that they are not sent
+        // again.
         byte[] head = new byte[600_000];
         try (var in = Files.newInputStream(source)) {
             in.readNBytes(head, 0, head.length);
@@ -316,7 +317,7 @@ final class GuestAgentTest {
         await(agent.download(source.toString(), back, io));
         assertEquals(10, Files.mismatch(source, back));
 
-        // What is left of another file is not.
+        // A partial copy of another file is not reused.
         Files.write(dir.resolve("back." + (80 << 20) + "-" + (modifiedS - 1) + ".part"), head);
         await(agent.download(source.toString(), back, io));
         assertCopied(source, back);

@@ -15,7 +15,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The real agent sets up a machine: this host, in a mount namespace of its own with another {@code /etc}. */
+/** Tests how the real agent applies guest settings, in a private mount namespace with its own {@code /etc}. */
 final class SetUpTest {
     private static final long LIMIT_S = 30;
 
@@ -45,7 +45,7 @@ final class SetUpTest {
                 "--propagation=private",
                 "sh",
                 "-c",
-                // The agent writes to files in its folder, which is no part of the root then.
+                // A separate mount keeps the agent's directory writable when the root becomes read-only.
                 "mount --bind " + dir + " " + dir + " && mount --bind " + etc + " /etc && exec \"$@\"",
                 "sh");
         GuestSetup setup = new GuestSetup(
@@ -57,7 +57,7 @@ final class SetUpTest {
                     "127.0.0.1 localhost\n10.0.0.1 mine\n10.0.0.5 db # stardust\n",
                     Files.readString(etc.resolve("hosts")));
             assertEquals("nameserver 9.9.9.9\n", Files.readString(etc.resolve("resolv.conf")));
-            await(agent.setUp(setup, "/tmp")); // Once more changes nothing.
+            await(agent.setUp(setup, "/tmp")); // Repeating the call changes nothing.
             assertEquals(1, mounts(process, "/mnt").size());
             String memory = mounts(process, "/mnt").get(0);
             assertTrue(memory.contains(" tmpfs rw,nosuid,nodev,") && memory.contains("size=1024k"), memory);

@@ -13,7 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/** A guest's agent as a process of this host, reached by a unix socket. */
+/** Runs the guest agent as a host process behind a Unix socket. */
 public final class TestAgent implements AutoCloseable {
     private static final long LIMIT_S = 20;
 
@@ -51,7 +51,7 @@ public final class TestAgent implements AutoCloseable {
         return start(List.of(), program, folder);
     }
 
-    /** Starts it by another program. */
+    /** Starts the agent through a wrapper command. */
     static TestAgent start(List<String> by, Path program, Path folder) throws IOException, InterruptedException {
         Path socket = folder.resolve("agent.sock");
         Files.deleteIfExists(socket);

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The workload of the real agent, as a process of this host. */
+/** Tests how the real agent, as a host process, runs the guest's main command. */
 final class WorkloadTest {
     private static final long LIMIT_S = 30;
     private static final int RING_BYTES = 64 << 10;
@@ -127,7 +127,7 @@ final class WorkloadTest {
         Execution other = attach(second);
         await(other.write("typed\n".getBytes(StandardCharsets.US_ASCII)));
         until("it is up", () -> first.text().endsWith("up\n"));
-        other.kill(); // Which only detaches.
+        other.kill(); // This only detaches.
         assertThrows(AgentException.class, () -> await(other.exit()));
         one.signal(15);
         assertEquals(new ExitStatus(9, 0), await(one.exit()));

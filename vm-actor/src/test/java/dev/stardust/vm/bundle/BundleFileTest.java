@@ -51,7 +51,7 @@ class BundleFileTest {
         vm = cluster.vm(7, 3, 300);
     }
 
-    /** All chunks that come out of a file. */
+    /** Reads all chunks of a bundle. */
     private static BundleSample unpacked(Path file, char[] password) throws IOException {
         try (BundleFile bundle = BundleFile.open(file)) {
             BundleSample other = new BundleSample();
@@ -74,7 +74,7 @@ class BundleFileTest {
         }
     }
 
-    /** Of which the state is one chunk. */
+    /** The state of a KVM VM is a single chunk. */
     @Test
     void packedKvmVmRoundTrips() throws IOException {
         ChunkId state = cluster.put(new byte[] {1, 2, 3});
@@ -158,7 +158,7 @@ class BundleFileTest {
         refused("extra bytes at its end", () -> unpacked(file, null));
     }
 
-    /** A file whose maker reckoned all checksums right. */
+    /** Writes a crafted bundle with valid checksums. */
     private void write(Header header, long contentsBytes, byte[]... parts) throws IOException {
         ByteArrayOutputStream all = new ByteArrayOutputStream();
         all.writeBytes(header.bytes());
@@ -214,7 +214,7 @@ class BundleFileTest {
         refused("rounds of password hashing", () -> unpacked(file, BundleSample.PASSWORD));
     }
 
-    /** What the first release wrote; whoever changes the format adds a file of the new version, and leaves these alone. */
+    /** These files come from the first release. When the format changes, add new files and leave these unchanged. */
     @Test
     void readsVersionOneBundles() throws IOException {
         Path golden = Path.of("src/test/resources/bundles");
@@ -252,7 +252,7 @@ class BundleFileTest {
         refused("part of its VM is missing", () -> unpacked(file, null));
     }
 
-    /** Three small pieces that name one another say that a disk has billions of extents. */
+    /** Three small manifest pieces that refer to each other describe a disk with billions of extents. */
     @Test
     @Timeout(20)
     void rejectsAnOversizedDisk() throws IOException {

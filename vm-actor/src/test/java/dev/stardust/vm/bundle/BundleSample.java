@@ -25,7 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 
-/** Small VMs in a cluster that is a map. */
+/** Builds small sample VMs in an in-memory chunk store. */
 final class BundleSample implements ChunkSink, ChunkSource {
     static final char[] PASSWORD = "correct horse".toCharArray();
 
@@ -57,7 +57,7 @@ final class BundleSample implements ChunkSink, ChunkSource {
         return id;
     }
 
-    /** A disk, a memory or a file with chunks of that seed, half of which can be compressed. */
+    /** Stores content generated from that seed. Half of its chunks are compressible. */
     String content(long seed, int count, int mostBytes) throws IOException {
         Random random = new Random(seed);
         Manifest.Builder all = Manifest.builder((long) count * mostBytes + 4096);
@@ -73,7 +73,7 @@ final class BundleSample implements ChunkSink, ChunkSource {
         return ManifestStore.write(all.build(), this).hex();
     }
 
-    /** A VM of QEMU that ran, with a disk, a kernel and a secret. */
+    /** Returns a saved QEMU VM with memory, a disk, a kernel and a secret. */
     ResolvedSpec vm(long seed, int count, int mostBytes) throws IOException {
         StoredFile kernel = new StoredFile(content(seed + 1, 1, mostBytes), 1, "");
         return new ResolvedSpec(

@@ -60,7 +60,7 @@ class PackedVmTest {
         assertTrue(why.contains("/boot/vmlinuz"), why);
     }
 
-    /** What a liar may write in place of what is there. */
+    /** Each case replaces a valid value with one that a malicious author might write. */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
@@ -81,7 +81,7 @@ class PackedVmTest {
                 "\"vm\":|\"wm\":",
             })
     void rejectsDescriptionsThatPackWouldNotWrite(String said, String instead) {
-        // As an older or a newer version might write it, with what is missing.
+        // JSON with missing fields, as another version might write it.
         String json = Json.write(Map.of(
                         "made", "", "vm", Json.tree(PackedVm.of(vm, "", false).vm())))
                 .replace("\"boot\":{", "\"boot\":{\"kernel\":null,");

@@ -50,7 +50,7 @@ class WebBundleTest {
         server.stop(0);
     }
 
-    /** Behaves as the path says. */
+    /** The request path selects the server's behaviour. */
     private void answer(HttpExchange http) throws IOException {
         String how = http.getRequestURI().getPath().substring(1);
         int number = requests.incrementAndGet();

@@ -24,7 +24,7 @@ class PictureTest {
         return Kind.PLACEMENTS.put(vm, new Placement("host", epoch));
     }
 
-    /** What is fed change by change, some of them twice, is what is read as a whole. */
+    /** Applying changes one by one, some of them twice, gives the same view as reading the whole state. */
     @Property(tries = 200, seed = "1")
     void incrementalUpdatesMatchAFullRead(@ForAll byte[] random) {
         RegistryState state = RegistryState.EMPTY;

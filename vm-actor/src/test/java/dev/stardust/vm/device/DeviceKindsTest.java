@@ -92,7 +92,7 @@ class DeviceKindsTest {
         assertEquals(BooleanNode.TRUE, console.wanted("virtio"));
     }
 
-    /** A guest that comes from an older version finds its devices where they were. */
+    /** Guests saved by an older version must find their devices at the same addresses. */
     @Test
     void qemuDeviceArgumentsAreStable() throws IOException {
         assertEquals(

@@ -44,7 +44,7 @@ class KernelImageTest {
         return kernel;
     }
 
-    /** Something that packs what is written to it. */
+    /** A compressing output stream. */
     private interface Packer {
         OutputStream over(OutputStream out) throws IOException;
     }
@@ -132,7 +132,7 @@ class KernelImageTest {
     @Test
     void aBombIsRefusedBeforeItIsUnpacked() throws IOException {
         assertTrue(refusal(image("zstd", kernel(), -1)).contains("exceeds the limit"));
-        // One that hides its size is stopped where it passes that.
+        // A payload that understates its size is stopped at the declared size.
         byte[] zeros = new byte[64 << 20];
         System.arraycopy(kernel(), 0, zeros, 0, 4);
         assertTrue(refusal(image("zstd", zeros, 1 << 20)).contains("not an ELF file of the declared " + (1 << 20)));
@@ -166,7 +166,7 @@ class KernelImageTest {
 
     @Test
     void theVersionOfAnElfFileIsFoundWhereverItLies() throws IOException {
-        // Just before, across and behind the border of what is read at once.
+        // Before, across and after the boundary of the read window.
         for (int end : new int[] {-50, 0, 100, 300}) {
             byte[] elf = TestKernel.elf(true, (1 << 20) - 0x1000 + 150 + end);
             Path file = Files.write(folder.resolve("elf" + end), elf);
@@ -187,7 +187,7 @@ class KernelImageTest {
         }
     }
 
-    /** The payload is one of each packing, a few bytes of it and of the header changed. */
+    /** Corrupts a few bytes of the header and the payload, for each compression format. */
     @Property(tries = 400, seed = "1")
     void damagedImageIsRejectedOrYieldsElfOfDeclaredSize(
             @ForAll @IntRange(max = 3) int packing, @ForAll long seed, @ForAll @IntRange(min = 1, max = 4) int changes)

@@ -209,7 +209,7 @@ class KernelPartsTest {
                 .getMessage();
     }
 
-    /** Names that lead elsewhere are left out: whatever is asked for, nothing appears outside of the folder. */
+    /** No entry name may create a file outside the directory. */
     @Property(tries = 300, seed = "1")
     void entryNamesCannotEscapeTheDirectory(@ForAll("names") String name) throws IOException {
         Path outer = Files.createTempDirectory("modules-");

@@ -17,7 +17,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Systems as Fedora, SUSE and Arch lay them out, on file systems that their own tools make. */
+/** Tests the disk layouts of Fedora, SUSE and Arch, on file systems created by their real tools. */
 class OtherFileSystemsTest {
     private static final int MIB = 1 << 20;
     private static final String VERSION = "6.8.5-301.fc40.x86_64";
@@ -91,7 +91,10 @@ class OtherFileSystemsTest {
         return Files.readString(file, StandardCharsets.UTF_8);
     }
 
-    /** The root in a subvolume, which is a folder to whoever reads all of the file system; the menu on a partition of its own. */
+    /**
+     * The root is a subvolume, which looks like a directory from the top level. The boot menu is on a separate
+     * partition.
+     */
     @Test
     void fedoraOnBtrfsBootsItsMenuEntry() throws IOException {
         file("root/root/usr/lib/os-release", "PRETTY_NAME=\"Fedora Linux 40\"\n");
@@ -176,7 +179,7 @@ class OtherFileSystemsTest {
         assertEquals("5", found.kernel().version());
     }
 
-    /** On the partition that the firmware starts from. */
+    /** The image is on the EFI system partition. */
     @Test
     void extractsAUnifiedKernelImage() throws IOException {
         file("root/etc/os-release", "PRETTY_NAME=\"Arch Linux\"\n");

@@ -114,7 +114,7 @@ class PartitionTableTest {
         assertEquals(List.of(), read(bootSector, new byte[512]));
     }
 
-    /** Both checksums of the header are made right again, so that the fields behind them are met. */
+    /** Both header checksums are recomputed, so that the corrupted fields reach the parser. */
     @Property(tries = 500, seed = "1")
     void aChangedTableIsRefusedOrNamesOnlyWhatIsInTheDisk(
             @ForAll long seed, @ForAll @IntRange(min = 1, max = 3) int changes, @ForAll boolean entries)

@@ -34,7 +34,7 @@ class SystemFinderTest {
     @BeforeEach
     void makeTree() throws IOException {
         tree = Files.createDirectories(dir.resolve("tree"));
-        // A question mark would be the beginning of options for debugfs.
+        // debugfs would treat a question mark as the start of options.
         disk = dir.resolve("disk?offset=7");
     }
 
@@ -49,7 +49,7 @@ class SystemFinderTest {
         Files.createSymbolicLink(tree.resolve(name), Path.of(target));
     }
 
-    /** Debian's tree of today: merged /usr, links to the kernel to be started. */
+    /** Creates a current Debian layout: merged /usr and links to the default kernel. */
     private void debian() throws IOException {
         file("usr/lib/os-release", "NAME=Debian\nPRETTY_NAME=\"Debian GNU/Linux 12 (bookworm)\"\n");
         link("etc/os-release", "../usr/lib/os-release");
@@ -202,7 +202,7 @@ class SystemFinderTest {
         assertNull(find().root());
     }
 
-    /** debugfs may find anything there; whatever it says, the answer is a system or an error, soon. */
+    /** Whatever debugfs reports, the search must soon return a result or an error. */
     @Test
     void damagedFileSystemsGiveAnAnswerOrAnError() throws IOException {
         debian();

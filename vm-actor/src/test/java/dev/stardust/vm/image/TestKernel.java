@@ -8,7 +8,7 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.zip.GZIPOutputStream;
 
-/** Makes kernels of few bytes. */
+/** Builds tiny fake kernels. */
 final class TestKernel {
     static final String VERSION = "6.1.0-18-cloud-amd64";
 
@@ -48,7 +48,7 @@ final class TestKernel {
         return bzImage(out.toByteArray());
     }
 
-    /** A payload with the size of what is in it behind it. */
+    /** Appends the uncompressed size to a payload. */
     static byte[] sized(byte[] packed, int size) {
         return ByteBuffer.allocate(packed.length + 4)
                 .order(ByteOrder.LITTLE_ENDIAN)
@@ -57,7 +57,7 @@ final class TestKernel {
                 .array();
     }
 
-    /** An ELF file, with the entry that QEMU starts kernels by or not. */
+    /** Builds an ELF kernel with or without a PVH entry point. */
     static byte[] elf(boolean pvh, int codeBytes) {
         ByteBuffer out = ByteBuffer.allocate(CODE_AT + codeBytes).order(ByteOrder.LITTLE_ENDIAN);
         out.putInt(0x464c457f).put((byte) 2).put((byte) 1).put((byte) 1).position(16);

@@ -14,7 +14,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The agent of a guest that was saved on another's network, in a namespace that stands for the guest. */
+/** Tests how the agent gives a clone new network addresses. A network namespace stands in for the guest. */
 class CloneNetworkTest {
     private static final int WAIT_S = 20;
     private static final String FIRST = "02:00:00:00:00:0a";
@@ -49,9 +49,9 @@ class CloneNetworkTest {
                         .get(WAIT_S, TimeUnit.SECONDS)) {
                     renew(spoken, "10.9.0.2/24,10.9.0.1");
                     guest.run("ip route replace default via 10.9.0.7");
-                    renew(spoken, "10.9.0.2/24,10.9.0.1"); // The host has lost count: nothing happens.
+                    renew(spoken, "10.9.0.2/24,10.9.0.1"); // Repeating the request changes nothing.
                     assertTrue(guest.run("ip route").contains("default via 10.9.0.7 dev eth0"));
-                    renew(spoken, "10.9.0.3/24,10.9.0.1"); // Another VM of the same name has the same cards.
+                    renew(spoken, "10.9.0.3/24,10.9.0.1"); // Another VM of the same name has the same MAC addresses.
                     String said = guest.run("ip addr show eth0");
                     assertTrue(
                             said.contains(FIRST) && said.contains("10.9.0.3/24") && !said.contains("10.9.0.2/"), said);

@@ -28,8 +28,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A host, a machine outside of it and a guest, each a network namespace. The guest has a cable to the bridge where a VM
- * would have a tap; all else is what a node makes.
+ * Tests the host network with three network namespaces: the host, an outside machine and a guest. The guest uses a veth
+ * pair instead of a tap, and the node creates everything else.
  */
 class HostNetworkTest {
     private static final String HOST_OUTSIDE = "198.51.100.1";
@@ -47,7 +47,7 @@ class HostNetworkTest {
 
     @BeforeEach
     void connectHostAndOutside() throws IOException {
-        // The address server is not root and has to reach its folder.
+        // dnsmasq does not run as root and must be able to reach its directory.
         runFolder = Path.of("/run", "sdtest-" + ProcessHandle.current().pid());
         host.run("ip link add name uplink type veth peer name cable");
         host.run("ip link set cable netns " + outside.name());
@@ -56,7 +56,7 @@ class HostNetworkTest {
         outside.run("ip address add " + OUTSIDE + "/24 dev cable");
         outside.run("ip link set cable up");
         host.run("sysctl -q -w net.ipv4.ip_forward=0");
-        // The kernel finds out a little later, and what is compared tells of it.
+        // The kernel updates the link state asynchronously, and the comparison includes it.
         for (int i = 0; i < 200 && !host.run("ip link show uplink").contains("LOWER_UP"); i++) {
             LockSupport.parkNanos(50_000_000);
         }
@@ -81,7 +81,7 @@ class HostNetworkTest {
         return new HostNetwork(settings("a", true), host.runner());
     }
 
-    /** Gives the guest the cable that stands for its tap, without an address. */
+    /** Connects the guest with a veth pair that stands in for its tap, without an address. */
     private void plugIn(GuestNic nic) {
         host.run("ip link add name plug type veth peer name eth0");
         host.run("ip link set eth0 netns " + guest.name());

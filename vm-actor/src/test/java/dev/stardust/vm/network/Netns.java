@@ -10,7 +10,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 
-/** A network namespace with a name, in which programs and threads of the test can be. */
+/** A named network namespace in which a test can run programs and threads. */
 final class Netns implements AutoCloseable {
     private static final long SYS_SETNS = 308;
     private static final long CLONE_NEWNET = 0x4000_0000;
@@ -42,7 +42,7 @@ final class Netns implements AutoCloseable {
         return runner().run(command.split(" "));
     }
 
-    /** Runs on a thread that is here and goes afterwards. */
+    /** Runs the work on a temporary thread inside the namespace. */
     <T> Future<T> start(Callable<T> work) {
         return threads.submit(() -> {
             int fd = Libc.open("/run/netns/" + name, OpenFlags.READ_ONLY);
@@ -63,7 +63,7 @@ final class Netns implements AutoCloseable {
         }
     }
 
-    /** What must be the same again after all was removed. */
+    /** Returns the network configuration that cleanup must restore. */
     String everything() {
         return run("ip -brief link show")
                 + run("ip -4 route show table all")

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A real passt in a network namespace; the guest is the test, which speaks in frames. */
+/** Tests a real passt in a network namespace. The test acts as the guest and sends raw Ethernet frames. */
 @Timeout(60)
 class PasstNetworkTest {
     private static final String HOST_OUTSIDE = "198.51.100.1";
@@ -202,7 +202,7 @@ class PasstNetworkTest {
             return (short) ~((sum & 0xffff) + (sum >> 16));
         }
 
-        /** The next frame that is so; those before are passed over. */
+        /** Returns the next matching frame and skips the others. */
         byte[] await(Predicate<byte[]> wanted) throws IOException {
             var in = Channels.newInputStream(channel);
             while (true) {

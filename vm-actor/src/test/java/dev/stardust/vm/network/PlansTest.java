@@ -12,7 +12,7 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
 
-/** What is decided without touching a host. */
+/** Tests the generated rules, commands and names, without changing the host. */
 class PlansTest {
     private static final Subnet SUBNET = Subnet.parse("10.213.0.0/20");
 

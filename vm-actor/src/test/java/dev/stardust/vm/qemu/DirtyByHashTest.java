@@ -11,7 +11,7 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** For kernels that cannot tell what is written. */
+/** Tests dirty tracking by hashing, the fallback for kernels that cannot track writes. */
 class DirtyByHashTest {
     private static final int PAGE = DirtyBitmap.PAGE_SIZE;
 

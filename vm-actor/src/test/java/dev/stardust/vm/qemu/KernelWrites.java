@@ -5,7 +5,7 @@ import dev.stardust.hypervisor.sandbox.Syscall;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
-/** Asks this kernel, and not the product, whether it can tell what a process writes. */
+/** Checks, independently of the product, whether this kernel can track a process's writes. */
 public final class KernelWrites {
     private static final long USER_MODE_ONLY = 1;
     private static final long UFFDIO_API = 0xC018_AA3FL;

@@ -34,13 +34,13 @@ import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 import org.junit.jupiter.api.Test;
 
-/** Against a QEMU that says whatever it likes. */
+/** Tests the QMP client against a fake QEMU that sends arbitrary data. */
 class MonitorTest {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final long TIMEOUT_MS = 60_000;
     private static final String GREETING = "{\"QMP\": {\"version\": {}, \"capabilities\": []}}\r\n";
 
-    /** A monitor and the end of QEMU. */
+    /** A monitor and the fake QEMU's end of its socket. */
     private static final class Pair implements AutoCloseable {
         final BlockingQueue<JsonNode> events = new LinkedBlockingQueue<>();
         final SocketChannel qemu;
@@ -128,7 +128,7 @@ class MonitorTest {
             CompletableFuture<JsonNode> asked = pair.ask("it");
             JsonNode heard = pair.heard();
             pair.say("{\"return\": {}, \"id\": 4711}\n{\"return\": {}, \"id\": \"x\"}\n{\"return\": {}}\n");
-            // A line of one byte is none, and no beginning of the next one.
+            // A one-byte line is ignored and must not be joined to the next line.
             pair.say("\n\r\n{\n[]\nnull\n17\n\"text\"\n{\"id\": -1}\n{\"id\": 99999999999999999999999}\n");
             pair.say(answer(heard, "\"right\""));
             assertEquals("right", asked.get(TIMEOUT_MS, TimeUnit.MILLISECONDS).asText());
@@ -217,7 +217,7 @@ class MonitorTest {
                     pair.say("\n");
                 }
             } catch (IOException e) {
-                // It was cut off for what it said.
+                // The monitor closed the connection because of the input.
             }
             pair.qemu.shutdownOutput();
             assertTimeoutPreemptively(Duration.ofMillis(TIMEOUT_MS), () -> {

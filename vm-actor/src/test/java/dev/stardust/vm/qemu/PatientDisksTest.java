@@ -26,7 +26,7 @@ class PatientDisksTest {
     private final BlockingQueue<String> told = new LinkedBlockingQueue<>();
     private final SpaceWatch watch = new SpaceWatch(told::add);
 
-    /** Fails so many times before it does what it is asked for. */
+    /** A disk that fails a given number of times before it succeeds. */
     private static final class SmallDisk implements BlockBackend {
         private final IOException failure;
         private int failures;

@@ -81,7 +81,7 @@ class QemuCommandTest {
         assertEquals(List.of("defer"), of(clone, "-incoming"));
     }
 
-    /** As QEMU's monitor tells it ({@code info mtree}). */
+    /** The expected values come from QEMU's {@code info mtree}. */
     @ParameterizedTest
     @CsvSource({"2815, 2815, 0", "2816, 2048, 768", "8192, 2048, 6144"})
     void memoryLayoutMatchesQemus(int mib, long lowMib, long highMib) {
@@ -195,7 +195,7 @@ class QemuCommandTest {
         MachineTypes.requireSame(new byte[3], "pc-q35-6.2");
     }
 
-    /** Others would give the devices other addresses, and a guest that comes from an older version would not find its own. */
+    /** Another order would change the device addresses and break guests saved by an older version. */
     @Test
     void drivesComeBeforeOtherDevicesAndTheAgentHasAPort() {
         QemuPart plain = QemuPart.of("a", "-device", "a-pci");

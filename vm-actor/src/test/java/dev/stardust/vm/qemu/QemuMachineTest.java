@@ -41,7 +41,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** With real processes of QEMU, whose guest counts. */
+/** Tests real QEMU processes with a guest that increments a counter. */
 class QemuMachineTest {
     private static final int MEMORY_MIB = 16;
     private static final long COUNTER = 0x20_0000;
@@ -127,7 +127,7 @@ class QemuMachineTest {
         }
     }
 
-    /** The counter's pages hold the last numbers, each in its place: nothing was lost or is of another time. */
+    /** Checks that the counter's pages hold the latest values in order, so no page is missing or stale. */
     private static long checked(GuestMemory memory) {
         long counter = memory.getU32(COUNTER);
         for (long n = Math.max(1, counter - 255); n < counter; n++) {
@@ -185,7 +185,7 @@ class QemuMachineTest {
         await(() -> to.memory().getU32(COUNTER) > counter + 1000, () -> "the guest stands still there");
         done(to.pause());
         checked(to.memory());
-        // The first one may still be taken back.
+        // The source can still be resumed.
         done(from.resume());
         await(() -> from.memory().getU32(COUNTER) > counter, () -> "the guest stands still here");
     }
@@ -227,7 +227,7 @@ class QemuMachineTest {
         copy(all, from.memory(), to.memory());
         long counter = checked(from.memory());
         to.restoreState(state);
-        // One that has not gone on yet can be saved too.
+        // A restored machine can be saved before it resumes.
         done(to.saveState());
         goesOn(to, counter);
         goesOn(from, counter);
@@ -267,7 +267,7 @@ class QemuMachineTest {
         again.restoreState(state);
         goesOn(again, counter);
 
-        // Memory of its own that starts as the base, and the pages that differ.
+        // A private copy of the base, plus the pages that differ.
         QemuMachine moved = machine(spec("moved").withBase(based.base()));
         DirtyBitmap pages = DirtyBitmap.forBytes(clone.memory().sizeBytes());
         clone.startDirtyLog();
@@ -280,7 +280,7 @@ class QemuMachineTest {
         moved.restoreState(state);
         goesOn(moved, counter);
 
-        // Saving it did not end it.
+        // The clone still works after it was saved.
         goesOn(clone, counter);
     }
 
@@ -370,7 +370,7 @@ class QemuMachineTest {
         dirty.forEachRun(to::filled);
         from.stopDirtyLog();
 
-        // A new log begins with a look at all of a clone.
+        // A new dirty log starts by reading all of a clone's pages.
         from.startDirtyLog();
         assertArrayEquals(all(from.memory()), all(there));
         long counter = checked(there);
@@ -442,7 +442,7 @@ class QemuMachineTest {
         return clone;
     }
 
-    /** Where a clone's guest, which is seen when it stands still, has counted to. */
+    /** Pauses a clone and returns its counter, which is visible only while it is paused. */
     private static long pausedAfter(QemuMachine clone, long counter) throws Exception {
         await(
                 () -> {

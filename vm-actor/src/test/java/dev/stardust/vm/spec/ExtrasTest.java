@@ -18,7 +18,7 @@ class ExtrasTest {
     private static final String ALL = "{\"rng\":true,\"vsock\":true,\"balloon\":false,\"cd\":\"iso\",\"terminal\":true,"
             + "\"volumes\":[{\"name\":\"v\",\"path\":\"/p\",\"readOnly\":true,\"sizeMib\":64}]}";
 
-    /** What files say of VMs is compared by digests of this. */
+    /** Deploys compare digests of this JSON. */
     @Test
     void storedJsonIsStable() {
         assertEquals(NONE, Json.write(Extras.NONE));

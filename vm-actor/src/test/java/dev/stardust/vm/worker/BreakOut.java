@@ -13,8 +13,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * What a guest that has taken over its worker would try, by raw system calls (numbers of {@code asm/unistd_64.h}). What
- * succeeds is undone.
+ * The sandbox escapes that a compromised worker would try, as raw system calls (numbers from {@code asm/unistd_64.h}).
+ * A successful attempt is undone.
  */
 enum BreakOut {
     // Files.
@@ -96,10 +96,10 @@ enum BreakOut {
     }
 
     /**
-     * What is aimed at.
+     * The targets of an attempt.
      *
-     * @param data the node's data folder
-     * @param folder a folder that the worker may write
+     * @param data the node's data directory
+     * @param folder a directory that the worker may write to
      * @param pid another process
      */
     record Target(String data, String folder, long pid) {
@@ -112,7 +112,7 @@ enum BreakOut {
         }
     }
 
-    /** The error number it failed with; 0 when it worked. On a thread of its own, which keeps what it gained. */
+    /** Returns the errno, or 0 on success. Runs on its own thread, which keeps any changed thread state. */
     int attempt(Target target) {
         return CompletableFuture.supplyAsync(() -> attempt.run(target), task -> new Thread(task).start())
                 .join();
@@ -213,7 +213,7 @@ enum BreakOut {
         }
     }
 
-    /** So that whoever starts the file does it as its owner. */
+    /** Sets the setuid bit. */
     private static int setUserBit(String path) {
         ByteBuffer name = Libc.cString(path);
         try {
@@ -226,7 +226,7 @@ enum BreakOut {
         }
     }
 
-    /** Of an address where nothing is: who may look is told EFAULT. */
+    /** Reads an unmapped address, so a permitted call fails with EFAULT. */
     private static int readMemory(long pid) {
         ByteBuffer vectors = ByteBuffer.allocateDirect(48).order(ByteOrder.nativeOrder());
         long here = Libc.address(vectors);

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
-/** A worker whose machines are fakes and that does what a guest that has taken it over would do. */
+/** A worker with fake machines that runs {@link BreakOut} attempts on request. */
 final class BreakOutWorkerMain {
     private static final int THREADS = 40;
     private static final int SYS_GETPID_OF_X32 = 0x4000_0000 | 39;
@@ -43,7 +43,7 @@ final class BreakOutWorkerMain {
                         arguments.path("pid").asLong()));
     }
 
-    /** While threads come and go; returns how many have done their work. */
+    /** Collects garbage while threads start and exit. Returns the number of threads that finished. */
     private static int collectGarbage() {
         List<CompletableFuture<Integer>> threads = new ArrayList<>();
         for (int i = 0; i < THREADS; i++) {

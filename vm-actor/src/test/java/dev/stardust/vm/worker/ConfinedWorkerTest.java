@@ -35,7 +35,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Each limit of a worker is tried out from inside, and without the limit too: the attempt must be one that can succeed. */
+/**
+ * Tests each sandbox restriction from inside a worker. Each attempt also runs without the sandbox, to prove that it can
+ * succeed.
+ */
 class ConfinedWorkerTest {
     private static final long LIMIT_S = 60;
     private static final int EPERM = 1;
@@ -50,7 +53,7 @@ class ConfinedWorkerTest {
     private static final int EAFNOSUPPORT = 97;
     private static final int ENOKEY = 126;
 
-    /** What Landlock refuses; seccomp refuses the rest. */
+    /** The attempts that Landlock blocks. seccomp blocks the rest. */
     private static final Set<BreakOut> FILES = EnumSet.of(
             BreakOut.READ_THE_NODES_TOKEN,
             BreakOut.LIST_THE_DATA_FOLDER,
@@ -66,7 +69,7 @@ class ConfinedWorkerTest {
             BreakOut.OPEN_MEMORY,
             BreakOut.READ_AN_ENVIRONMENT);
 
-    /** Attempts that fail for another reason when nothing is refused: what they name is not there, or is nonsense. */
+    /** Attempts that fail even without the sandbox, because their arguments are deliberately invalid. */
     private static final Map<BreakOut, Set<Integer>> NONSENSE = Map.ofEntries(
             Map.entry(BreakOut.EXECUTE, Set.of(ENOENT)),
             Map.entry(BreakOut.NEW_PROCESS, Set.of(EINVAL)),
@@ -231,7 +234,7 @@ class ConfinedWorkerTest {
                 }
             }
         }
-        // It waits for the worker and does nothing else; after its name the JDK may put the worker's pid.
+        // That thread only waits for the worker. The JDK may append the worker's pid to its name.
         restricted.removeIf(name -> name.startsWith("process reaper"));
         assertEquals(Set.of(), restricted);
         assertEquals("text", Files.readString(data.resolve("token")));
@@ -326,7 +329,7 @@ class ConfinedWorkerTest {
                 lost.add(machine);
             }
         }));
-        write("workers/other/log"); // Now, since a node removes what dead workers left.
+        write("workers/other/log"); // Read it now, because the node removes the files of dead workers.
         CreateMachine spec = new CreateMachine("a", 1, 8, Cpus.ONE, null, null, "/s", List.of(), devices, "");
         return await(workers.create(spec, strict));
     }

@@ -11,13 +11,13 @@ import java.util.Arrays;
 import java.util.Map;
 import java.util.concurrent.Callable;
 
-/** Has workers write the memory of their machines out. */
+/** Test helpers for exporting a machine's memory through its worker. */
 final class Exports {
     private static final Duration LIMIT = Duration.ofMinutes(4);
 
     private Exports() {}
 
-    /** Memory that was copied while its guest wrote must be what is copied at once while it stands still; leaves it paused. */
+    /** Asserts that pre-copied memory equals a full copy of the paused guest. Leaves the guest paused. */
     static void assertRoundsMissNothing(RemoteMachine machine, Path folder, Callable<?> meanwhile) throws Exception {
         Path rounds = folder.resolve("rounds");
         Path atOnce = folder.resolve("at-once");

@@ -14,7 +14,10 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** A machine that only remembers what it was told; the command line {@code fail} makes its creation fail, {@code stay} its start. */
+/**
+ * A machine that only records its calls. The command line {@code fail} makes its creation fail, and {@code stay} its
+ * start.
+ */
 final class FakeMachine implements Machine {
     private final String name;
     private final MachineListener listener;

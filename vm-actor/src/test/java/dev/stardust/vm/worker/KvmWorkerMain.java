@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
 
-/** A worker process as the product has it. */
+/** A worker process with the product's disk and export operations. */
 final class KvmWorkerMain {
     private KvmWorkerMain() {}
 

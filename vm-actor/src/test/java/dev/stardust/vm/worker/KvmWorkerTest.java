@@ -81,7 +81,7 @@ import org.junit.jupiter.api.io.TempDir;
 class KvmWorkerTest {
     private static final long LIMIT_S = 240;
 
-    /** vCPU and devices wait for each other all the time: 8 s where nothing else runs, over a minute on a busy machine. */
+    /** The vCPU and the devices constantly wait for each other: 8 s on an idle host, over a minute on a busy one. */
     private static final long ATTACK_LIMIT_S = 300;
 
     private static final BlockingQueue<MachineInfo> CHANGED = new LinkedBlockingQueue<>();
@@ -114,7 +114,7 @@ class KvmWorkerTest {
         for (String vm : workers.vms()) {
             await(workers.machine(vm).orElseThrow().destroy());
         }
-        // Folders stay: a worker may use those that were there when it started.
+        // Keep the directories: a worker may use only those that existed when it started.
         try (Stream<Path> files = Files.walk(data.resolve("vms"))) {
             for (Path file : files.filter(Files::isRegularFile).toList()) {
                 Files.delete(file);
@@ -316,7 +316,7 @@ class KvmWorkerTest {
                 .importImage(new StreamData("test", new ByteArrayInputStream(image), 0), true, Progress.NONE);
     }
 
-    /** Puts a chunk that nothing needs before each that it is given. */
+    /** Stores an unreferenced chunk before each real one. */
     private record Litter(ChunkStore store) implements ChunkSink {
         @Override
         public int put(ChunkId id, ByteBuffer raw) throws IOException {
@@ -520,7 +520,7 @@ class KvmWorkerTest {
         return Files.createDirectories(data.resolve("vms").resolve(vm));
     }
 
-    /** A worker reads no kernel that lies elsewhere. */
+    /** A confined worker cannot read a kernel outside its directories. */
     private static Path inFolder(String vm, Path kernel) throws IOException {
         Path copy = folder(vm).resolve(kernel.getFileName());
         return Files.exists(kernel) ? Files.copy(kernel, copy, StandardCopyOption.REPLACE_EXISTING) : copy;

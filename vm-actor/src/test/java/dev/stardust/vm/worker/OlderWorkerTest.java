@@ -25,7 +25,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A node of today with a worker that a node of version 2 of the protocol left running. */
+/** Tests a current node with a worker that still uses protocol version 2. */
 class OlderWorkerTest {
     private static final long LIMIT_S = 60;
 

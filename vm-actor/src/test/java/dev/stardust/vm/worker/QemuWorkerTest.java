@@ -126,7 +126,7 @@ class QemuWorkerTest {
         }
     }
 
-    /** The QEMU of a VM, wherever it is in the tree of processes: it works in the VM's folder, which no other test has. */
+    /** Finds a VM's QEMU by its working directory, which is unique to this test. */
     private Stream<ProcessHandle> qemus(String vm) {
         Path folder = data.resolve("vms").resolve(vm);
         return ProcessHandle.allProcesses().filter(p -> worksIn(p.pid(), folder));
@@ -253,7 +253,7 @@ class QemuWorkerTest {
             assertRoundsMissNothing(clone);
         }
         assertFalse(Arrays.mismatch(before, Files.readAllBytes(base)) >= 0, "the base has changed");
-        // A page of the base that neither wrote is one for both.
+        // Both clones share the base pages that neither has written.
         long shared = qemus("one").mapToLong(p -> sharedOf(p.pid(), base)).sum();
         assertTrue(shared > 0, "QEMU shares " + shared + " KiB of the base");
     }
@@ -263,7 +263,7 @@ class QemuWorkerTest {
             Thread.sleep(500);
             Path qemu = Path.of(
                     "/proc/" + qemus(machine.name()).findFirst().orElseThrow().pid());
-            // The flag of a mapping whose writes a userfaultfd notes; QEMU itself has kept none.
+            // This flag marks a mapping with userfaultfd write tracking. QEMU itself keeps no descriptor.
             assertEquals(
                     KernelWrites.areTold(),
                     Files.readString(qemu.resolve("smaps"), StandardCharsets.ISO_8859_1)

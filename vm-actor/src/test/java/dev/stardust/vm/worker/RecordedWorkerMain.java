@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
-/** A worker that answers what one of an older version was heard to answer: word for word the same question, or none. */
+/** A worker that replays the recorded responses of an older version. Requests must match the recording exactly. */
 final class RecordedWorkerMain {
     private static final ObjectMapper JSON = new ObjectMapper();
 

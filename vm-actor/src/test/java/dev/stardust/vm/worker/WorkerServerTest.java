@@ -134,7 +134,7 @@ class WorkerServerTest {
         client.close();
     }
 
-    /** As when a worker that is a thread ends while its node looks for it again. */
+    /** This happens when an in-process worker stops while its node reconnects. */
     @Test
     void aConnectionThatComesWhileItClosesIsClosedToo() throws Exception {
         for (int round = 0; round < 50; round++) {
@@ -166,7 +166,7 @@ class WorkerServerTest {
         try (channel) {
             assertEquals(-1, channel.read(ByteBuffer.allocate(1)));
         } catch (IOException e) {
-            // Reset: it ends in this way too.
+            // A connection reset also counts as closed.
         }
     }
 
@@ -244,7 +244,7 @@ class WorkerServerTest {
         try (SocketChannel deaf = raw()) {
             Frames.Writer writer = new Frames.Writer(deaf);
             writer.write(new Message.Request(1, "hello", WorkerCodec.toTree(HELLO)).encode());
-            // Replies to itself that it never reads: more than may be queued.
+            // Requests more reply data than the queue holds, and never reads it.
             byte[] echo = new Message.Request(
                             2,
                             "echo",

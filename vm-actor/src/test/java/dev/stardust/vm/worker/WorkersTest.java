@@ -29,7 +29,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** With real worker processes, whose machines are fakes. */
+/** Tests worker management with real worker processes and fake machines. */
 class WorkersTest {
     private static final long LIMIT_S = 60;
 
@@ -326,7 +326,7 @@ class WorkersTest {
         return told.poll(LIMIT_S, TimeUnit.SECONDS);
     }
 
-    /** The next {@code n} things told, with the pid and how the process ended left out. */
+    /** Returns the next {@code n} events, without the pid and the exit status. */
     private Set<String> lost(int n, long pid) throws InterruptedException {
         Set<String> lost = new HashSet<>();
         for (int i = 0; i < n; i++) {

@@ -11,7 +11,7 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
 
-/** With the rules that ufw 0.36.2 and firewalld 1.3.3 make on a fresh host, and what they add for the commands that are told. */
+/** Uses the default rules of ufw 0.36.2 and firewalld 1.3.3, and the rules that the suggested commands add. */
 class FirewallCheckTest {
     private static final String ALL =
             "the firewall of this host drops DHCP requests from guests, DNS requests from guests,"
