@@ -177,6 +177,7 @@ public final class SpecChange {
         old.fieldNames().forEachRemaining(fields::add);
         now.fieldNames().forEachRemaining(fields::add);
         fields.remove("spread"); // It matters only for placement.
+        fields.remove("testGuest"); // Derived from other fields.
         String savedState = after.asWanted().base() == null ? "saved memory" : "base";
         TreeSet<String> different = new TreeSet<>();
         for (String field : fields) {

@@ -37,7 +37,8 @@ final class Balloon implements DeviceKind {
         return QemuPart.of(name(), "-device", "virtio-balloon-pci,id=balloon,free-page-reporting=on")
                 .told((monitor, numbers) -> {
                     if (numbers[0] < 0 || numbers[0] >= all) {
-                        throw new MachineException("cannot set a balloon of " + numbers[0] + " bytes in a machine of " + all + " bytes of memory: choose a smaller size");
+                        throw new MachineException("cannot set a balloon of " + numbers[0] + " bytes in a machine of "
+                                + all + " bytes of memory: choose a smaller size");
                     }
                     monitor.execute(
                             "balloon", JsonNodeFactory.instance.objectNode().put("value", all - numbers[0]));
