@@ -78,6 +78,7 @@ public final class DiskOpener implements AutoCloseable {
      * @deprecated use {@link #openLayers}
      */
     @Deprecated
+    @SuppressWarnings("InlineMeSuggester")
     public VolumeBlockBackend open(DiskLayers files, boolean readOnly, EventSink events) throws IOException {
         return openLayers(files, readOnly, events::emit);
     }

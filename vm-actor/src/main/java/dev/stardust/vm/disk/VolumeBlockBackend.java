@@ -47,6 +47,7 @@ public final class VolumeBlockBackend implements BlockBackend {
      * @deprecated use {@link #withOutbox}
      */
     @Deprecated
+    @SuppressWarnings("InlineMeSuggester")
     public VolumeBlockBackend replicated(Path folder, EventSink events) {
         return withOutbox(folder, events::emit);
     }
