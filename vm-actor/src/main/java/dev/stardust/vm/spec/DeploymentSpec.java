@@ -35,7 +35,7 @@ public record DeploymentSpec(String name, List<VmSpec> vms, Update update) {
         return parse(fileName, text, Map.of());
     }
 
-    /** Parses a file and overrides the {@code count} of the entries named in {@code counts}, which must have one. */
+    /** Parses a file and overrides the replica count of the entries named in {@code counts}, which must have one. */
     public static DeploymentSpec parse(String fileName, String text, Map<String, Integer> counts) {
         Map<String, Integer> unused = new TreeMap<>(counts);
         Node document = NodeParser.parse(fileName, text);
