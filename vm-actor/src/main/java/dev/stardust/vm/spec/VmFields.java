@@ -61,7 +61,7 @@ final class VmFields {
      * Returns one spec per replica, or none if the entry has no valid name. Errors are recorded in the reader.
      *
      * @param spreadOfAll the spread group for VMs that set none, or null
-     * @param counts overrides of {@code count} by entry name; a used override is removed from the map
+     * @param counts overrides of the replica count by entry name; a used override is removed from the map
      */
     static List<VmSpec> read(FieldReader in, String deployment, String spreadOfAll, Map<String, Integer> counts) {
         String name = in.requiredText("name", NAME, NAME_RULE);
