@@ -42,11 +42,11 @@ final class RestartPolicy {
     /** Returns the note on the next restart for the VM's status; may be empty. */
     static String describe(Rules rules, VmRecord vm, String boot) {
         OptionalLong delay = delayMs(rules, vm, boot);
+        // 'stardust kill', also of older versions, detects a pending restart by the words " follows after ".
         if (delay.isPresent() && vm.wasStoppedFor(StopCause.Kind.DRAIN)) {
-            return "restarts after 'stardust node ready'";
+            return "a restart follows after 'stardust node ready'";
         }
         if (delay.isPresent()) {
-            // The CLI, also of older versions, looks for " follows after ".
             return "restart " + (vm.restarts() + 1) + " follows after "
                     + TimeUnit.MILLISECONDS.toSeconds(delay.getAsLong()) + " s";
         }

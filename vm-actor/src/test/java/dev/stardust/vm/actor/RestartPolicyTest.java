@@ -66,4 +66,12 @@ class RestartPolicyTest {
                 "restart 2 follows after 2 s", RestartPolicy.describe(twice, FAILED.withRestartState(null, 1), BOOT));
         assertEquals("gave up after 2 restarts", RestartPolicy.describe(twice, FAILED.withRestartState(null, 2), BOOT));
     }
+
+    @Test
+    void restartAfterDrainKeepsThePhraseThatTheCliMatches() {
+        VmRecord drained = DONE.withRestartState(BOOT, 0).withStopCause(StopCause.drainOf("a"));
+        assertEquals(
+                "a restart follows after 'stardust node ready'",
+                RestartPolicy.describe(rules(Rules.Restart.ALWAYS, 0), drained, BOOT));
+    }
 }

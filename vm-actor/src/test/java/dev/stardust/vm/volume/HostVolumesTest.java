@@ -83,7 +83,7 @@ class HostVolumesTest {
             disk.write(32L * MIB, block.address(), 4096);
             disk.flush();
             IOException second = assertThrows(IOException.class, () -> open(reader()));
-            assertTrue(second.getMessage().contains("another machine writes"), second.getMessage());
+            assertTrue(second.getMessage().contains("has this disk open for writing"), second.getMessage());
         }
         try (VolumeBlockBackend one = open(volumes.disk(mount(true, 0)));
                 VolumeBlockBackend two = open(volumes.disk(mount(true, 0)))) {
