@@ -238,7 +238,7 @@ final class ClusterCareCommands {
 
         @Option(
                 names = "--data",
-                paramLabel = "FOLDER",
+                paramLabel = "DIR",
                 description = "Restore offline, for a node that cannot start because its cluster state is damaged: put"
                         + " the backup into this data directory, and the node restores it at its next start.")
         private Path data;
@@ -246,7 +246,7 @@ final class ClusterCareCommands {
         @Override
         public Integer call() throws IOException {
             if (!Files.isRegularFile(file)) {
-                throw new CliException(CliException.NOT_FOUND, "there is no file " + file);
+                throw new CliException(CliException.NOT_FOUND, "there is no file " + file + ": check the path");
             }
             if (!Backup.isOne(file)) {
                 throw new CliException(

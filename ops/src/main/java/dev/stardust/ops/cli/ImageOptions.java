@@ -43,7 +43,7 @@ final class ImageOptions {
 
     @Option(
             names = {"-v", "--volume"},
-            paramLabel = "NAME|FOLDER:/path[:ro]",
+            paramLabel = "NAME|DIR:/path[:ro]",
             description = {
                 "Mount a volume (NAME) or a directory of this host (/srv/data, ./data) at /path. Repeatable.",
                 "A volume is created if it does not exist, and outlives the VM. Append :ro for read-only"

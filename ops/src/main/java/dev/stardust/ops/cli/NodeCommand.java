@@ -43,7 +43,7 @@ final class NodeCommand {
     static final class Start implements Callable<Integer> {
         @Option(
                 names = "--data",
-                paramLabel = "FOLDER",
+                paramLabel = "DIR",
                 description = "Set the data directory (default: $STARDUST_DATA, else /var/lib/stardust for root and"
                         + " ~/.local/share/stardust for other users).")
         private Path data;

@@ -15,7 +15,7 @@ final class OutputOptions {
 
     @Option(
             names = "-o",
-            paramLabel = "FORM",
+            paramLabel = "FORMAT",
             defaultValue = "table",
             description = "Set the output format: table or json (default: table).")
     private Form form;

@@ -34,7 +34,7 @@ final class PsCommand extends AskCommand<Vm[]> {
 
     @Option(
             names = {"-f", "--filter"},
-            paramLabel = "WHAT=TEXT",
+            paramLabel = "KEY=VALUE",
             description = "Show only VMs that match label=NAME, label=NAME=TEXT, name=SUBSTRING, state=STATE,"
                     + " host=HOST or deployment=NAME. Repeatable; all filters must match.")
     private List<String> filters = List.of();

@@ -62,7 +62,7 @@ final class RunCommand implements Callable<Integer> {
 
     @Option(
             names = {"--from", "--base"},
-            paramLabel = "SAVED",
+            paramLabel = "SNAPSHOT|BASE",
             description = "Resume from this snapshot or base (a saved template of a running VM) instead of booting.")
     private String base;
 
@@ -98,8 +98,8 @@ final class RunCommand implements Callable<Integer> {
 
     @Option(
             names = "--module",
-            paramLabel = "FILE[,WORDS]",
-            description = "Load this file as a module of a Multiboot kernel, with WORDS as the module's command line."
+            paramLabel = "FILE[,ARGS]",
+            description = "Load this file as a module of a Multiboot kernel, with ARGS as the module's command line."
                     + " Repeatable.")
     private List<String> modules = List.of();
 
@@ -112,7 +112,7 @@ final class RunCommand implements Callable<Integer> {
 
     @Option(
             names = "--boot",
-            paramLabel = "HOW",
+            paramLabel = "MODE",
             description = "Choose the boot protocol: auto, linux, pvh or elf64 (default: auto, detected from the"
                     + " kernel file).")
     private String boot;
@@ -176,7 +176,7 @@ final class RunCommand implements Callable<Integer> {
 
     @Option(
             names = "--iso-boot",
-            paramLabel = "HOW",
+            paramLabel = "MODE",
             description = "Choose how an ISO boots: fast loads the kernel named in its boot menu directly, bios runs"
                     + " its own boot loader on SeaBIOS (default: fast).")
     private String isoBoot;

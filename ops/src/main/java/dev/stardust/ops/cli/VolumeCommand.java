@@ -58,7 +58,7 @@ final class VolumeCommand {
                 description = "Create the clones on this host (default: the host of the source volume).")
         private String host;
 
-        @Parameters(index = "1..*", arity = "1..*", paramLabel = "TO", description = "Names of the new volumes.")
+        @Parameters(index = "1..*", arity = "1..*", paramLabel = "CLONE", description = "Names of the new volumes.")
         private List<String> to;
 
         @Override

@@ -205,7 +205,7 @@ final class VolumeDataCommands {
         @Mixin
         private OutputOptions output;
 
-        @Parameters(index = "0", paramLabel = "ONE", description = "First volume.")
+        @Parameters(index = "0", paramLabel = "VOLUME", description = "First volume.")
         private String one;
 
         @Parameters(index = "1", paramLabel = "OTHER", description = "Second volume.")

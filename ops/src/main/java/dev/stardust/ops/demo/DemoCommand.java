@@ -33,7 +33,7 @@ final class DemoCommand implements Callable<Integer> {
 
     @Option(
             names = "--folder",
-            paramLabel = "FOLDER",
+            paramLabel = "DIR",
             description = "Keep the demo's files in this directory (default: a new temporary directory).")
     private Path folder;
 

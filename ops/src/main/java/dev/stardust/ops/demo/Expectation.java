@@ -7,22 +7,22 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What must be so at the end of the demo; kept beside the cluster as {@code expect.json} so that the checker can be run
- * again on a cluster that was kept.
+ * The expected state at the end of the demo. It is saved as {@code expect.json}, so that {@link Checker} can run again
+ * on a kept cluster.
  *
- * @param image path of the raw disk image that every guest has
- * @param nodes data folders of the nodes, by host name
- * @param segmentBytesAtImport bytes in each host's segments when the image had been imported and no VM was there yet
- * @param running where each VM that must run runs: VM to host name
- * @param lost VMs of the host that was killed, which must run nowhere: VM to host name
+ * @param image the path of the raw disk image of every guest
+ * @param nodes the data directory of each host
+ * @param segmentBytesAtImport the bytes in each host's chunk store after the import, before any VM started
+ * @param running the host of each VM that must be running
+ * @param lost the former host of each VM that was on the killed host and must not be running
  * @param dead the host that was killed
- * @param restarted the host whose node process was killed and started again
+ * @param restarted the host whose node process was killed and restarted
  * @param migrated the VM that was migrated
- * @param migratedFrom the host it left
- * @param heartbeatBeforeMigration its last heartbeat before
- * @param diskCheckedBeforeMigration blocks it had found right on its disk before
- * @param heartbeatsBeforeNodeKill last heartbeats of the restarted host's VMs when its node was killed
- * @param heartbeatsAtNodeReturn last heartbeats of the same VMs just before the node was started again
+ * @param migratedFrom the source host of the migration
+ * @param heartbeatBeforeMigration that VM's last heartbeat before the migration
+ * @param diskCheckedBeforeMigration the disk blocks that it had verified before the migration
+ * @param heartbeatsBeforeNodeKill the last heartbeats of the restarted host's VMs when its node was killed
+ * @param heartbeatsAtNodeReturn the last heartbeats of the same VMs just before the node was restarted
  */
 public record Expectation(
         String image,

@@ -56,7 +56,7 @@ public final class LocalCluster implements AutoCloseable {
         }
     }
 
-    /** A cluster whose nodes will live below {@code folder}, which must exist. */
+    /** Creates an empty cluster whose nodes keep their data in {@code folder}, which must exist. */
     public LocalCluster(Path folder) throws IOException {
         // These hosts and their emulated guests share a few CPUs, so allow a longer migration downtime.
         this(folder, List.of("--memory-mib", "4096", "--downtime-limit-ms", "8000"));
@@ -111,7 +111,7 @@ public final class LocalCluster implements AutoCloseable {
         return member;
     }
 
-    /** Starts a node's process; its output goes to {@code node.log} in its data folder. */
+    /** Starts a node's process. Its output goes to {@code node.log} in its data directory. */
     public Process start(Member member) throws IOException {
         return new LocalNode(member.name(), member.address(), member.portBase(), member.data())
                 .start(tokenFile, options, member.wrap());
@@ -122,7 +122,7 @@ public final class LocalCluster implements AutoCloseable {
         return new ApiClient(member.address() + ":" + member.portBase(), token);
     }
 
-    /** Waits until a node's API says that it is a member, or standby when it has no cluster yet. */
+    /** Waits until a node's API reports this state: {@code member}, or {@code standby} if it has no cluster yet. */
     public void awaitState(Member member, String state, int timeoutMs) {
         await("node " + member.name() + " is " + state, timeoutMs, () -> state.equals(nodeState(member)));
     }
@@ -136,7 +136,7 @@ public final class LocalCluster implements AutoCloseable {
         }
     }
 
-    /** Starts all nodes and makes one cluster of them: the first makes it, the others join. */
+    /** Starts all nodes and forms a cluster: the first node creates it and the others join. */
     public void form(int timeoutMs) throws IOException {
         for (Member member : members) {
             start(member);

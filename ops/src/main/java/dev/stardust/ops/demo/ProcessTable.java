@@ -41,7 +41,10 @@ public final class ProcessTable {
                 .collect(Collectors.toList());
     }
 
-    /** Ids of processes whose program's name begins with {@code program} and that work in {@code folder}. */
+    /**
+     * Returns the ids of the processes whose name starts with {@code program} and whose working directory is {@code
+     * folder}.
+     */
     public static List<Integer> inFolder(String program, Path folder) {
         List<Integer> found = new ArrayList<>();
         for (int pid : Processes.pids()) {
