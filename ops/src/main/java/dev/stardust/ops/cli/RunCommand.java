@@ -69,7 +69,8 @@ final class RunCommand implements Callable<Integer> {
     @Option(
             names = {"-m", "--memory"},
             paramLabel = "SIZE",
-            description = "Set the guest's memory, such as 1GiB (default: 256MiB for an image, 512MiB for an ISO).")
+            description =
+                    "Set the guest's memory, such as 1GiB (default: 256MiB; 512MiB for an ISO; a snapshot, base or bundle keeps its own).")
     private String memory;
 
     @Option(

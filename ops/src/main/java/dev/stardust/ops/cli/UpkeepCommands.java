@@ -135,10 +135,11 @@ final class UpkeepCommands {
                 index = "0",
                 paramLabel = "NAME",
                 arity = "0..1",
-                description = "Setting to change (default: show all). rebalance and collect turn automatic rebalancing and garbage collection"
-+ " on or off. rebalance-after is how long a VM must run on a host before it is moved automatically, collect-after is the"
-+ " interval between collections, and voter-after is how long a voter may be dead before it is replaced, all in seconds."
-+ " cpu-baseline is the default CPU model of new VMs.")
+                description =
+                        "Setting to change (default: show all). rebalance and collect turn automatic rebalancing and garbage collection"
+                                + " on or off. rebalance-after is how long a VM must run on a host before it is moved automatically, collect-after is the"
+                                + " interval between collections, and voter-after is how long a voter may be dead before it is replaced, all in seconds."
+                                + " cpu-baseline is the default CPU model of new VMs.")
         private String name;
 
         @Parameters(index = "1", paramLabel = "VALUE", arity = "0..1", description = "New value of the setting.")

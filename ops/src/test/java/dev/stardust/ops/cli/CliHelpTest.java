@@ -70,9 +70,7 @@ class CliHelpTest {
         for (CommandSpec command : CliReference.commands()) {
             assertSentence(command.qualifiedName(), command.usageMessage().description()[0]);
             for (ArgSpec argument : command.args()) {
-                if (argument.userObject() == null) {
-                    assertTrue(argument.description().length > 0, argument.toString()); // A device option.
-                } else if (!argument.hidden()) {
+                if (!argument.hidden()) {
                     assertSentence(command.qualifiedName() + " " + argument, argument.description());
                 }
             }
