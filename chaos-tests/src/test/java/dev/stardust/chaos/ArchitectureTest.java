@@ -4,15 +4,28 @@ import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyP
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideOutsideOfPackages;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.tngtech.archunit.core.domain.Dependency;
+import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
+import java.io.IOException;
 import java.lang.reflect.Field;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 
 /** Enforces the dependency rules between modules and packages. */
@@ -20,45 +33,48 @@ class ArchitectureTest {
     private static final String OURS = "dev.stardust..";
     private static final String PEKKO = "org.apache.pekko..";
     private static final String RATIS = "org.apache.ratis..";
+    private static final JavaClasses CLASSES = new ClassFileImporter()
+            .withImportOption(new ImportOption.DoNotIncludeTests())
+            .importPackages("dev.stardust");
 
     static final ArchRule MODULES_HAVE_NO_CYCLES =
             slices().matching("dev.stardust.(*)..").should().beFreeOfCycles();
 
-    static final ArchRule HYPERVISOR_KNOWS_NOBODY = room("hypervisor", "hypervisor");
+    static final ArchRule HYPERVISOR_USES_NO_OTHER_MODULE = module("hypervisor", "hypervisor");
 
-    static final ArchRule HYPERVISOR_KNOWS_NO_CLUSTER_LIBRARY = noClasses()
+    static final ArchRule HYPERVISOR_USES_NO_CLUSTER_LIBRARY = noClasses()
             .that()
             .resideInAPackage("dev.stardust.hypervisor..")
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage(PEKKO, RATIS, "io.aeron..");
 
-    static final ArchRule CLUSTER_KNOWS_NO_DOMAIN = room("cluster", "cluster");
+    static final ArchRule CLUSTER_USES_NO_OTHER_MODULE = module("cluster", "cluster");
 
-    static final ArchRule CHUNKS_KNOW_CLUSTER_AND_LIBC = room("chunk", "chunk", "cluster", "hypervisor.libc");
+    static final ArchRule CHUNKS_USE_CLUSTER_AND_LIBC = module("chunk", "chunk", "cluster", "hypervisor.libc");
 
-    static final ArchRule VMS_KNOW_CHUNKS_AND_HYPERVISOR = room("vm", "vm", "chunk", "cluster", "hypervisor");
+    static final ArchRule VMS_USE_CHUNKS_AND_HYPERVISOR = module("vm", "vm", "chunk", "cluster", "hypervisor");
 
-    static final ArchRule MIGRATION_KNOWS_VMS = room("migration", "migration", "vm", "chunk", "cluster", "hypervisor");
+    static final ArchRule MIGRATION_USES_VMS = module("migration", "migration", "vm", "chunk", "cluster", "hypervisor");
 
-    static final ArchRule SCHEDULER_KNOWS_MIGRATION =
-            room("scheduler", "scheduler", "migration", "vm", "chunk", "cluster", "hypervisor");
+    static final ArchRule SCHEDULER_USES_MIGRATION =
+            module("scheduler", "scheduler", "migration", "vm", "chunk", "cluster", "hypervisor");
 
-    static final ArchRule NOBODY_KNOWS_THE_CHAOS_TESTS = noClasses()
+    static final ArchRule PRODUCT_DOES_NOT_USE_CHAOS_TESTS = noClasses()
             .that()
             .resideOutsideOfPackage("dev.stardust.chaos..")
             .should()
             .dependOnClassesThat()
             .resideInAPackage("dev.stardust.chaos..");
 
-    static final ArchRule DECISIONS_ARE_PLAIN = noClasses()
+    static final ArchRule STATE_MACHINES_USE_NO_ACTORS_OR_NETWORK = noClasses()
             .that()
             .resideInAnyPackage("dev.stardust.migration.core..", "dev.stardust.scheduler.placement..")
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage(PEKKO, RATIS, "io.aeron..", "java.net..", "java.nio.channels..");
 
-    static final ArchRule WORKERS_AND_PAGES_KNOW_NO_ACTORS = noClasses()
+    static final ArchRule WORKERS_AND_PAGES_USE_NO_ACTORS = noClasses()
             .that()
             .resideInAnyPackage("dev.stardust.vm.worker..", "dev.stardust.vm.spec..", "dev.stardust.migration.page..")
             .should()
@@ -111,20 +127,79 @@ class ArchitectureTest {
     /** Plain JUnit, since ArchUnit's own engine runs nothing when Maven is asked for single test classes. */
     @TestFactory
     List<DynamicTest> everyRuleHolds() throws IllegalAccessException {
-        JavaClasses classes = new ClassFileImporter()
-                .withImportOption(new ImportOption.DoNotIncludeTests())
-                .importPackages("dev.stardust");
         List<DynamicTest> tests = new ArrayList<>();
         for (Field field : ArchitectureTest.class.getDeclaredFields()) {
             if (field.getType() == ArchRule.class) {
                 ArchRule rule = (ArchRule) field.get(null);
-                tests.add(DynamicTest.dynamicTest(field.getName(), () -> rule.check(classes)));
+                tests.add(DynamicTest.dynamicTest(field.getName(), () -> rule.check(CLASSES)));
             }
         }
         return tests;
     }
 
-    private static ArchRule room(String name, String... known) {
+    /**
+     * Covers the product's packages, subpackages included. Deprecated types and members are exempt: they only keep old
+     * programs working, and the compiler rejects their use in the product.
+     */
+    @Test
+    void packagesHaveNoCycles() {
+        Map<String, Set<String>> uses = new TreeMap<>();
+        for (JavaClass type : product()) {
+            for (Dependency dependency : type.getDirectDependenciesFromSelf()) {
+                String target =
+                        dependency.getTargetClass().getBaseComponentType().getPackageName();
+                if (!target.equals(type.getPackageName()) && !startsInDeprecatedCode(dependency)) {
+                    uses.computeIfAbsent(type.getPackageName(), name -> new TreeSet<>())
+                            .add(target);
+                }
+            }
+        }
+        assertTrue(uses.get("dev.stardust.vm.actor").contains("dev.stardust.vm.catalog"), "dependencies were found");
+        // Removing packages that use no remaining package leaves the cycles and the packages that depend on them.
+        do {
+            uses.values().forEach(used -> used.retainAll(uses.keySet()));
+        } while (uses.values().removeIf(Set::isEmpty));
+        assertEquals(Map.of(), uses);
+    }
+
+    @Test
+    void packagesOutsideTheSupportedApiAreMarkedInternal() throws IOException {
+        Set<String> unmarked = new TreeSet<>();
+        product().forEach(type -> unmarked.add(type.getPackageName()));
+        try (Stream<Path> modules = Files.list(Cli.home())) {
+            for (Path module : modules.toList()) {
+                for (String name : List.copyOf(unmarked)) {
+                    Path info = module.resolve("src/main/java/" + name.replace('.', '/') + "/package-info.java");
+                    if (Files.exists(info)
+                            && Files.readString(info).contains("Internal: not part of the supported API")) {
+                        unmarked.remove(name);
+                    }
+                }
+            }
+        }
+        assertEquals(Set.of("dev.stardust.ops.resource"), unmarked);
+    }
+
+    private static List<JavaClass> product() {
+        return CLASSES.stream()
+                .filter(type -> !type.getPackageName().startsWith("dev.stardust.chaos"))
+                .toList();
+    }
+
+    private static boolean startsInDeprecatedCode(Dependency dependency) {
+        JavaClass origin = dependency.getOriginClass();
+        // ArchUnit names the originating member only in the description: "Method <NAME> calls ...".
+        String member = dependency.getDescription().replaceFirst("^[^<]*<(.*?)> .*", "$1");
+        return origin.isAnnotatedWith(Deprecated.class)
+                || origin.getEnclosingClass()
+                        .filter(outer -> outer.isAnnotatedWith(Deprecated.class))
+                        .isPresent()
+                || origin.getMembers().stream()
+                        .anyMatch(each -> each.isAnnotatedWith(Deprecated.class)
+                                && each.getFullName().equals(member));
+    }
+
+    private static ArchRule module(String name, String... known) {
         String[] packages = java.util.Arrays.stream(known)
                 .map(k -> "dev.stardust." + k + "..")
                 .toArray(String[]::new);

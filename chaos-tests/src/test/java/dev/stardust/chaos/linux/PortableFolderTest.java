@@ -134,7 +134,7 @@ class PortableFolderTest {
         Path file = Files.writeString(host.resolve("file"), "x");
         pair.run("--rm", "-v", host + "/missing:/data", "busybox", "true")
                 .refused(125, "does not exist: create it first");
-        pair.run("--rm", "-v", file + ":/data", "busybox", "true").refused(125, "is no folder");
+        pair.run("--rm", "-v", file + ":/data", "busybox", "true").refused(125, "is not a directory");
         pair.run("--rm", "--host", pair.second().name(), "-v", host + ":/data", "busybox", "true")
                 .refused(125, "is on this machine");
     }

@@ -168,7 +168,7 @@ class PortableSnapshotTest {
         assertEquals("of all\n", pair.shell("first", "cat /root/shared"));
         assertLeasesTheFirstAddress("far");
         pair.run("-d", "--memory", "128MiB", "-p", port + ":80", "busybox", "sleep", "9")
-                .refused(125, "port " + port, "leads to VM first");
+                .refused(125, "port " + port, "already published for VM first");
         Cli.Answer taken = pair.cli().run("clone", "first", "--name", "far");
         assertEquals(4, taken.code());
         assertTrue(taken.err().contains("a VM named far already exists"), taken.err());
@@ -235,7 +235,7 @@ class PortableSnapshotTest {
                         "store-1",
                         "-p",
                         pair.first().portBase() + ":80")
-                .refused(4, "cannot be had");
+                .refused(4, "cannot be opened");
         pair.cli().run("clone", "store", "--name", "later").ok();
 
         pair.cli().run("snapshot", "restore", "store", "store-1").ok();

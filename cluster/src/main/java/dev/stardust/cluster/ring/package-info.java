@@ -1,2 +1,6 @@
-/** Weighted consistent hashing, which decides which hosts store each chunk. */
+/**
+ * Weighted consistent hashing, which decides which hosts store each chunk.
+ *
+ * <p>Internal: not part of the supported API.
+ */
 package dev.stardust.cluster.ring;

@@ -10,5 +10,7 @@
  *   receiver.poll(handler, n)   &lt;== frames ==      sender.send(...) ... sender.finish()
  *            ---- receipt, by message or by a stream of the other direction ---->
  * </pre>
+ *
+ * <p>Internal: not part of the supported API.
  */
 package dev.stardust.cluster.stream;

@@ -1,5 +1,7 @@
 /**
  * The part of a live migration that runs inside the worker processes. On request from their nodes, the workers transfer
  * a VM's memory, disk blocks, serial log and device state.
+ *
+ * <p>Internal: not part of the supported API.
  */
 package dev.stardust.migration.worker;

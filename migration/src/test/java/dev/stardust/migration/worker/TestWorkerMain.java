@@ -1,7 +1,6 @@
 package dev.stardust.migration.worker;
 
-import dev.stardust.vm.disk.BaseExport;
-import dev.stardust.vm.disk.DiskOps;
+import dev.stardust.vm.export.ExportOps;
 import dev.stardust.vm.worker.WorkerOp;
 import dev.stardust.vm.worker.WorkerRuntime;
 import java.nio.file.Path;
@@ -14,8 +13,8 @@ final class TestWorkerMain {
 
     public static void main(String[] args) throws Exception {
         Map<String, WorkerOp> extensions = new HashMap<>(MigrationOps.all());
-        extensions.putAll(BaseExport.ops());
-        extensions.putAll(DiskOps.ops());
+        extensions.putAll(ExportOps.vmExport());
+        extensions.putAll(ExportOps.diskLayers());
         WorkerRuntime.run(Path.of(args[0]), extensions);
         System.exit(0);
     }

@@ -1,8 +1,7 @@
 package dev.stardust.ops.node;
 
 import dev.stardust.migration.worker.MigrationOps;
-import dev.stardust.vm.disk.BaseExport;
-import dev.stardust.vm.disk.DiskOps;
+import dev.stardust.vm.export.ExportOps;
 import dev.stardust.vm.worker.WorkerOp;
 import dev.stardust.vm.worker.WorkerRuntime;
 import java.io.IOException;
@@ -26,8 +25,8 @@ public final class WorkerMain {
     /** Returns the operations that other modules add to a worker. */
     static Map<String, WorkerOp> ops() {
         Map<String, WorkerOp> ops = new HashMap<>(MigrationOps.all());
-        ops.putAll(BaseExport.ops());
-        ops.putAll(DiskOps.ops());
+        ops.putAll(ExportOps.vmExport());
+        ops.putAll(ExportOps.diskLayers());
         return ops;
     }
 }

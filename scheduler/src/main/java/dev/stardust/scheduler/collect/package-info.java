@@ -1,2 +1,6 @@
-/** Cluster-wide garbage collection, which frees the chunks that nothing references. */
+/**
+ * Cluster-wide garbage collection, which frees the chunks that nothing references.
+ *
+ * <p>Internal: not part of the supported API.
+ */
 package dev.stardust.scheduler.collect;

@@ -1,2 +1,6 @@
-/** Creates, records and removes VM snapshots, on request or on a schedule. */
+/**
+ * Creates, records and removes VM snapshots, on request or on a schedule.
+ *
+ * <p>Internal: not part of the supported API.
+ */
 package dev.stardust.scheduler.snapshot;

@@ -181,7 +181,7 @@ final class DeploymentPlanTest {
                 .hosts()
                 .get("old");
         assertTrue(why.startsWith("lacks the CPU level x86-64-v3 on kvm"), why);
-        assertTrue(CpuBaseline.warning("x86-64-v3", picture).orElseThrow().contains("lacking on old (kvm):"));
+        assertTrue(CpuBaseline.warning("x86-64-v3", picture).orElseThrow().contains("not supported on old (kvm):"));
         assertEquals(Optional.empty(), CpuBaseline.warning("x86-64-v2", picture));
     }
 

@@ -1,5 +1,7 @@
 /**
  * The host's client for the guest agent ({@code vm-actor/src/agent}): running commands, copying files and reading guest
  * metrics.
+ *
+ * <p>Internal: not part of the supported API.
  */
 package dev.stardust.vm.agent;

@@ -1,5 +1,7 @@
 /**
  * Reads and writes bundles: single .smolmachine files that carry a VM to another cluster, optionally signed and
  * encrypted. See {@code docs/internals/formats-bundle.md}.
+ *
+ * <p>Internal: not part of the supported API.
  */
 package dev.stardust.vm.bundle;

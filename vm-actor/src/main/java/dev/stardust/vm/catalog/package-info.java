@@ -1,4 +1,6 @@
 /**
  * The schema of the cluster state (its keys and value types), and each node's parsed, continuously updated view of it.
+ *
+ * <p>Internal: not part of the supported API.
  */
 package dev.stardust.vm.catalog;

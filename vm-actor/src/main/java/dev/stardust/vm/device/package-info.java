@@ -1,5 +1,7 @@
 /**
  * The devices that a VM can have in addition to its disks. Each class defines one device, and {@code DeviceKinds} lists
  * the optional ones.
+ *
+ * <p>Internal: not part of the supported API.
  */
 package dev.stardust.vm.device;

@@ -48,7 +48,13 @@ public final class BaseExport {
     /** The result of {@link #MOMENT}. {@code layers} is as in {@link Reply}. */
     public record Taken(int[] layers, byte[] state, long pausedUs) {}
 
-    /** Returns the operations for a worker. Forwards to {@link ExportOps#vmExport}. */
+    /**
+     * Returns the operations for a worker.
+     *
+     * @deprecated use {@link ExportOps#vmExport}
+     */
+    @Deprecated
+    @SuppressWarnings("InlineMeSuggester")
     public static Map<String, WorkerOp> ops() {
         return ExportOps.vmExport();
     }

@@ -24,7 +24,13 @@ public final class DiskOps {
     /** One layer of a disk. */
     public record Layer(int disk, int layer) {}
 
-    /** Returns the operations for a worker. Forwards to {@link ExportOps#diskLayers}. */
+    /**
+     * Returns the operations for a worker.
+     *
+     * @deprecated use {@link ExportOps#diskLayers}
+     */
+    @Deprecated
+    @SuppressWarnings("InlineMeSuggester")
     public static Map<String, WorkerOp> ops() {
         return ExportOps.diskLayers();
     }

@@ -1,5 +1,7 @@
 /**
  * Inspects disk images and kernel files during import, and decides how an image boots. Image file formats are in {@code
  * dev.stardust.chunk.format}.
+ *
+ * <p>Internal: not part of the supported API.
  */
 package dev.stardust.vm.image;

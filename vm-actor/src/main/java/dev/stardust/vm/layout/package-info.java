@@ -1,2 +1,6 @@
-/** The layout of a node's data directory. */
+/**
+ * The layout of a node's data directory.
+ *
+ * <p>Internal: not part of the supported API.
+ */
 package dev.stardust.vm.layout;

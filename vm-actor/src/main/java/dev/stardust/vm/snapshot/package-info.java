@@ -1,5 +1,7 @@
 /**
  * Takes snapshots of running and stopped VMs: pauses the guest, freezes its disks, and stores memory, device state and
  * disks as chunks.
+ *
+ * <p>Internal: not part of the supported API.
  */
 package dev.stardust.vm.snapshot;

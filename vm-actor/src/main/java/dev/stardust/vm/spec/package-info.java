@@ -1,5 +1,7 @@
 /**
  * Parses and validates deployment files into a {@link dev.stardust.vm.spec.DeploymentSpec}, with one {@link
  * dev.stardust.vm.spec.VmSpec} per VM.
+ *
+ * <p>Internal: not part of the supported API.
  */
 package dev.stardust.vm.spec;

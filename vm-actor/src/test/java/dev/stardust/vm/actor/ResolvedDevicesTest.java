@@ -43,7 +43,7 @@ class ResolvedDevicesTest {
     void resolvesCdToItsManifest() {
         assertEquals("ab12", resolve("cd: disc").extras().cd());
         ClusterException missing = assertThrows(ClusterException.class, () -> resolve("cd: other"));
-        assertTrue(missing.getMessage().contains("there are disc"), missing.getMessage());
+        assertTrue(missing.getMessage().contains("available: disc"), missing.getMessage());
     }
 
     @Test
@@ -83,7 +83,7 @@ class ResolvedDevicesTest {
         assertEquals(resolved, Json.read(Json.write(resolved), ResolvedSpec.class));
         ClusterException refused = assertThrows(ClusterException.class, resolved::requireSavable);
         assertEquals(ErrorCode.REFUSED, refused.code());
-        assertTrue(refused.getMessage().contains("VM a was started by a BIOS"), refused.getMessage());
+        assertTrue(refused.getMessage().contains("VM a: it was booted through a BIOS"), refused.getMessage());
         resolve("cd: disc").requireSavable();
     }
 
@@ -92,7 +92,7 @@ class ResolvedDevicesTest {
         ClusterException refused =
                 assertThrows(ClusterException.class, () -> resolve("volumes: [{name: data, path: /data}]"));
         assertTrue(refused.getMessage().contains("volumes"), refused.getMessage());
-        assertTrue(refused.getMessage().contains("an agent"), refused.getMessage());
+        assertTrue(refused.getMessage().contains("the guest agent"), refused.getMessage());
     }
 
     @Test

@@ -241,7 +241,7 @@ class BundleFileTest {
         crc.update(newer, 0, 60);
         ByteBuffer.wrap(newer).order(ByteOrder.LITTLE_ENDIAN).putInt(60, (int) crc.getValue());
         Files.write(file, newer);
-        refused("has format version 2, this release knows up to 1", () -> unpacked(file, null));
+        refused("has format version 2, but this release supports only up to 1", () -> unpacked(file, null));
     }
 
     @Test

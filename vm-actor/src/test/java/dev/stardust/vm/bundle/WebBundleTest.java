@@ -105,7 +105,7 @@ class WebBundleTest {
     @CsvSource({
         "200,does not support range requests",
         "404,returned HTTP 404",
-        "307,only HTTPS is followed",
+        "307,only HTTPS URLs",
         "308,redirects too many times",
         "503,try again later",
         "elsewhere,wrong byte range",

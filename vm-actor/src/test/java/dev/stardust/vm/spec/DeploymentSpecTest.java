@@ -211,7 +211,7 @@ class DeploymentSpecTest {
 
     @Test
     void theLinuxVmsOfTheUserGuideRead() throws Exception {
-        String guide = Files.readString(Path.of("../docs/guides/user-guide.md"));
+        String guide = Files.readString(Path.of("../docs/guides/deployments.md"));
         Matcher blocks = Pattern.compile("(?s)```(yaml|json)\\n(.*?)```").matcher(guide);
         int read = 0;
         while (blocks.find()) {
