@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
-/** Other programs, run to their end. */
+/** Runs external programs and waits for them to exit. */
 public final class External {
     private External() {}
 
@@ -28,7 +28,7 @@ public final class External {
                     .start();
             if (!process.waitFor(timeoutS, TimeUnit.SECONDS)) {
                 throw new ToolException(
-                        ToolException.TIMEOUT, line(command) + " did not end within " + timeoutS + " s");
+                        ToolException.TIMEOUT, line(command) + " did not exit within " + timeoutS + " s");
             }
             String text = Files.readString(output, StandardCharsets.ISO_8859_1);
             if (process.exitValue() != 0) {
@@ -41,7 +41,7 @@ public final class External {
             throw new ToolException(ToolException.REFUSED, "cannot run " + command.get(0) + ": " + e.getMessage(), e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new ToolException(ToolException.INTERNAL, "interrupted in " + line(command), e);
+            throw new ToolException(ToolException.INTERNAL, "interrupted while running " + line(command), e);
         } finally {
             end(process);
             delete(output);

@@ -5,7 +5,7 @@ import java.util.Deque;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Undoes, last first, what a tool has set up: when it is closed, and when the JVM ends before (Ctrl-C). */
+/** Runs a tool's cleanup steps in reverse order, either on {@link #close} or when the JVM shuts down first (Ctrl-C). */
 public final class Teardown implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Teardown.class);
 
@@ -37,7 +37,7 @@ public final class Teardown implements AutoCloseable {
                 step.close();
             } catch (Exception e) {
                 // The other steps matter no less.
-                LOG.warn("cleaning up: {}", e.toString());
+                LOG.warn("a cleanup step failed: {}", e.toString());
             }
         }
     }
@@ -48,7 +48,7 @@ public final class Teardown implements AutoCloseable {
         try {
             Runtime.getRuntime().removeShutdownHook(hook);
         } catch (IllegalStateException e) {
-            LOG.debug("the JVM is ending: its hook finds nothing left to do");
+            LOG.debug("cannot remove the cleanup hook because the JVM is shutting down; cleanup is already done");
         }
     }
 }

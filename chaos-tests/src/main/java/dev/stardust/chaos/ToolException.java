@@ -1,6 +1,9 @@
 package dev.stardust.chaos;
 
-/** A failure that the user is told in one line. */
+/**
+ * An expected failure of a benchmark or test tool. It is printed as one line, without a stack trace, and sets the exit
+ * code.
+ */
 public final class ToolException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

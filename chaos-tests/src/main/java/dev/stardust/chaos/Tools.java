@@ -12,7 +12,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** What {@code stardust bench NAME} and {@code stardust soak NAME} start. */
+/** The entry point of the commands {@code stardust bench}, {@code soak}, {@code simulate} and {@code chaos}. */
 @Command(name = "stardust", mixinStandardHelpOptions = true)
 public final class Tools implements Callable<Integer> {
     @Spec
@@ -27,8 +27,8 @@ public final class Tools implements Callable<Integer> {
 
     public static int run(String... args) {
         CommandLine line = new CommandLine(new Tools())
-                .addSubcommand(group("bench", "Measures; the report goes to target/reports/.", Benches.all()))
-                .addSubcommand(group("soak", "Runs for long; the report goes to target/reports/.", Soaks.all()))
+                .addSubcommand(group("bench", "Run a benchmark and write its report to target/reports/.", Benches.all()))
+                .addSubcommand(group("soak", "Run a soak test (a long-running stress test) and write its report to target/reports/.", Soaks.all()))
                 .addSubcommand(new SimulateCommand())
                 .addSubcommand(new ChaosCommand());
         line.setExecutionExceptionHandler((failure, command, parsed) -> {
@@ -45,14 +45,14 @@ public final class Tools implements Callable<Integer> {
     private static CommandLine group(String name, String about, Map<String, Callable<Integer>> members) {
         CommandLine group = new CommandLine(new Group());
         group.setCommandName(name);
-        group.getCommandSpec().usageMessage().description(about);
+        group.getCommandSpec().usageMessage().description(about).footerHeading("%nExample:%n").footer("  ./stardust " + name + " store");
         members.forEach(group::addSubcommand);
         return group;
     }
 
     @Override
     public Integer call() {
-        throw new ParameterException(spec.commandLine(), "say what to run: bench or soak");
+        throw new ParameterException(spec.commandLine(), "missing command: choose bench, soak, simulate or chaos");
     }
 
     @Command(mixinStandardHelpOptions = true)
@@ -64,7 +64,7 @@ public final class Tools implements Callable<Integer> {
         public Integer call() {
             throw new ParameterException(
                     spec.commandLine(),
-                    "say which one: " + String.join(", ", spec.subcommands().keySet()));
+                    "missing name: choose one of " + String.join(", ", spec.subcommands().keySet()));
         }
     }
 }

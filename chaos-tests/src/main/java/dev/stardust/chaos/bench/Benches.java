@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
 
-/** The benchmarks by name. */
+/** Lists the subcommands of {@code stardust bench}. */
 public final class Benches {
     private Benches() {}
 

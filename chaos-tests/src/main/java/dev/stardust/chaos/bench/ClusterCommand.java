@@ -30,18 +30,21 @@ import java.util.stream.IntStream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
+/** Implements {@code stardust bench cluster}, which measures scheduling and deployment speed. */
 @Command(
         name = "cluster",
         mixinStandardHelpOptions = true,
+        footerHeading = "%nExample:%n",
+        footer = "  ./stardust bench cluster --vms 200",
         description =
-                "Placements of a million VMs on 10,000 hosts that are not there, and a real deployment through three voters.")
+                "Measure scheduling speed: place 1,000,000 VMs on 10,000 simulated hosts, then deploy real" + " VMs on three nodes. Needs KVM.")
 final class ClusterCommand implements Callable<Integer> {
     private static final int HOSTS = 10_000;
     private static final int PLACED = 1_000_000;
     private static final int GROUP = 50;
     private static final int START_MS = 180_000;
 
-    @Option(names = "--vms", paramLabel = "N", description = "of the real deployment, up to 1000 (default 1000)")
+    @Option(names = "--vms", paramLabel = "N", description = "Deploy N real VMs, at most 1000 (default: 1000).")
     private int vms = 1_000;
 
     @Override
@@ -73,14 +76,14 @@ final class ClusterCommand implements Callable<Integer> {
                     "vm-" + n, host -> mib, "", "kvm", n / GROUP % 4 == 0 ? "group-" + n / GROUP : "", Set.of());
             long beganNs = System.nanoTime();
             if (placer.place(demand) instanceof Decision.Refused) {
-                throw new ToolException(ToolException.INTERNAL, "VM " + n + " found no host");
+                throw new ToolException(ToolException.INTERNAL, "the scheduler found no host for simulated VM " + n);
             }
             tookNs[n] = System.nanoTime() - beganNs;
         }
         Arrays.sort(tookNs);
         return String.format(
                 Locale.ROOT,
-                "The placer alone, %,d VMs on %,d hosts, a quarter of them spread: %,.0f a second, p99 %.3f ms.",
+                "The placer alone, %,d VMs on %,d hosts, a quarter of them in spread groups: %,.0f" + " placements per second, p99 %.3f ms.",
                 PLACED,
                 HOSTS,
                 PLACED / (Arrays.stream(tookNs).sum() / 1e9),
@@ -110,11 +113,11 @@ final class ClusterCommand implements Callable<Integer> {
                             TreeMap::new,
                             Collectors.counting()));
             if (!states.keySet().equals(Set.of("running"))) {
-                throw new ToolException(ToolException.INTERNAL, "not all VMs run: " + states);
+                throw new ToolException(ToolException.INTERNAL, "some deployed VMs are not running; VMs by state: " + states);
             }
             return String.format(
                     Locale.ROOT,
-                    "One deploy through three voters on this machine: %,d test guests on KVM run after %.1f s, %.0f a second.",
+                    "One deploy through three voters on this machine: %,d test guests were running on KVM after" + " %.1f s, %.0f per second.",
                     vms,
                     seconds,
                     vms / seconds);

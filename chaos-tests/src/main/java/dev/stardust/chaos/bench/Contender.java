@@ -4,7 +4,10 @@ import dev.stardust.chaos.net.Network.Namespace;
 import dev.stardust.ops.demo.GuestLog;
 import java.io.IOException;
 
-/** Something that runs the test guest in one of two hosts and moves it to the other while it works. */
+/**
+ * One configuration in the migration benchmark. It runs the test guest on one of two hosts and live-migrates it to the
+ * other.
+ */
 interface Contender {
     /** What the report calls it. */
     String name();
@@ -25,14 +28,15 @@ interface Contender {
     void end();
 
     /**
-     * What the mover itself reports.
+     * The statistics of one migration, as Stardust or QEMU reports them.
      *
-     * @param totalMs from the order to the end
-     * @param sendingMs of that, what was left when the target had its machine
-     * @param ramBytes memory sent, as the mover counts it
-     * @param diskBytes disk blocks sent
-     * @param pausedUs how long the guest was paused: by QEMU's own times where that runs it, else as the source's node saw it
-     * @param note what else there is to say of it, for the log
+     * @param totalMs from the request until the migration finished
+     * @param sendingMs the part of the total after the target VM was created
+     * @param ramBytes memory sent
+     * @param diskBytes disk data sent
+     * @param pausedUs how long the guest was paused, by QEMU's timestamps if QEMU runs it, otherwise as measured by
+     *     the source node
+     * @param note further details for the log
      */
     record Moved(long totalMs, long sendingMs, long ramBytes, long diskBytes, long pausedUs, String note) {}
 

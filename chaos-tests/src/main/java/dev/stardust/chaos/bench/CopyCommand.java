@@ -23,20 +23,23 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
+/** Implements {@code stardust bench copy}, which compares {@code cp} and {@code exec} with scp and ssh. */
 @Command(
         name = "copy",
         mixinStandardHelpOptions = true,
-        description = "Files and streams to and from a guest: cp and exec beside scp and ssh.")
+        footerHeading = "%nExample:%n",
+        footer = "  ./stardust bench copy --mib 16 --rounds 5",
+        description = "Compare the throughput of 'stardust cp' and 'stardust exec' with that of scp and ssh, to" + " and from a guest.")
 final class CopyCommand implements Callable<Integer> {
     private static final int START_MS = 120_000;
     private static final int BUILD_S = 900;
     private static final int COPY_S = 300;
     private static final int MIB = 1 << 20;
 
-    @Option(names = "--mib", paramLabel = "N", defaultValue = "64", description = "size of what is copied (default 64)")
+    @Option(names = "--mib", paramLabel = "N", defaultValue = "64", description = "Copy N MiB each time, from 1 to 1024 (default: 64).")
     private int mib;
 
-    @Option(names = "--rounds", paramLabel = "N", defaultValue = "3", description = "copies of each kind (default 3)")
+    @Option(names = "--rounds", paramLabel = "N", defaultValue = "3", description = "Repeat each copy N times (default: 3).")
     private int rounds;
 
     @Spec
@@ -45,11 +48,11 @@ final class CopyCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         if (rounds < 1 || mib < 1 || mib > 1024) {
-            throw new ParameterException(spec.commandLine(), "--rounds is at least 1, --mib from 1 to 1024");
+            throw new ParameterException(spec.commandLine(), "--rounds must be at least 1, and --mib must be between 1 and 1024");
         }
         Report report = new Report(
                 "bench-copy",
-                "Copies: Stardust beside OpenSSH",
+                "Copy throughput: Stardust compared with OpenSSH",
                 "./stardust bench copy --mib " + mib + " --rounds " + rounds,
                 System.out);
         report.add(MachineDescription.text());
@@ -65,7 +68,10 @@ final class CopyCommand implements Callable<Integer> {
         return 0;
     }
 
-    /** Runs lines of a shell that know the node and how to get into the guest. */
+    /**
+     * Runs shell commands in which {@code stardust}, {@code ssh} and {@code scp} are set up to reach the benchmark's
+     * node and guest.
+     */
     private record Shell(Path folder, LocalCluster nodes, Member node) {
         String run(int limitS, String line) {
             String ssh = "-i key -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR -o Port="
@@ -97,12 +103,12 @@ final class CopyCommand implements Callable<Integer> {
                         + " stardust cp key.pub guest:/root/.ssh/authorized_keys; until ssh true; do sleep 1; done");
         Map<String, List<String>> ways = new LinkedHashMap<>();
         ways.put("a file into the guest", List.of("stardust cp file guest:/root/a", "scp file root@127.0.0.1:/root/b"));
-        ways.put("a file out of it", List.of("stardust cp guest:/root/a a", "scp root@127.0.0.1:/root/b b"));
+        ways.put("a file out of the guest", List.of("stardust cp guest:/root/a a", "scp root@127.0.0.1:/root/b b"));
         ways.put(
                 "a stream into a command",
                 List.of("stardust exec -i guest sh -c 'cat >/dev/null' <file", "ssh 'cat >/dev/null' <file"));
         ways.put(
-                "a stream out of one",
+                "a stream out of a command",
                 List.of("stardust exec guest cat /root/a >/dev/null", "ssh cat /root/a >/dev/null"));
         ReportTable table = new ReportTable("median of " + rounds + ", MB/s", "Stardust", "OpenSSH", "ratio");
         ways.forEach((what, lines) -> {
@@ -110,9 +116,7 @@ final class CopyCommand implements Callable<Integer> {
             table.row(what, figure(medians[0]), figure(medians[1]), figure(medians[0] / medians[1]));
         });
         shell.run(COPY_S, "cmp file a; cmp file b");
-        report.add(mib
-                + " MiB of random bytes; whole commands with their start, in turns, into the same guest. OpenSSH encrypts, which"
-                + " costs more where guests are emulated.");
+        report.add("Each command copies " + mib + " MiB of random bytes, and its time includes process start-up. The two tools alternate and" + " use the same guest. OpenSSH encrypts the data, which costs more in an emulated guest.");
         report.add(table);
     }
 

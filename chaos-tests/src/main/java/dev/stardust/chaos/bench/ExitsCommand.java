@@ -24,16 +24,19 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
+/** Implements {@code stardust bench exits}, which compares the cost of a VM exit in Java and in C. */
 @Command(
         name = "exits",
         mixinStandardHelpOptions = true,
-        description = "Round trip of an exit to user space: our VMM beside a C program.")
+        footerHeading = "%nExample:%n",
+        footer = "  ./stardust bench exits --runs 3",
+        description = "Compare the round-trip time of a VM exit to user space in Stardust's VMM and in a C" + " program. Needs KVM.")
 final class ExitsCommand implements Callable<Integer> {
     private static final String JAVA_MAIN = "dev.stardust.hypervisor.machine.ExitBench";
     private static final int RUN_TIMEOUT_S = 120;
     private static final Pattern FIGURE = Pattern.compile("(?m)^(?:c|java) exit_us=([0-9]{1,9}\\.[0-9]{1,3})$");
 
-    @Option(names = "--runs", paramLabel = "N", defaultValue = "9", description = "runs of each (default 9)")
+    @Option(names = "--runs", paramLabel = "N", defaultValue = "9", description = "Run each program N times (default: 9).")
     private int runs;
 
     @Spec
@@ -44,9 +47,9 @@ final class ExitsCommand implements Callable<Integer> {
         if (runs < 1) {
             throw new ParameterException(spec.commandLine(), "--runs must be at least 1, not " + runs);
         }
-        GuestRunner.requireKvm("an exit", "");
+        GuestRunner.requireKvm("the round trip of a VM exit", "");
         Report report = new Report(
-                "bench-exits", "Exit round trip: Java beside C", "./stardust bench exits --runs " + runs, System.out);
+                "bench-exits", "Exit round trip: Java compared with C", "./stardust bench exits --runs " + runs, System.out);
         report.add(MachineDescription.text());
         Path folder = Files.createTempDirectory("stardust-exits-");
         try {
@@ -75,16 +78,14 @@ final class ExitsCommand implements Callable<Integer> {
             }
             each.row(Integer.toString(run), us(cUs.get(run - 1)), us(javaUs.get(run - 1)));
         }
-        report.add("A guest in 64-bit kernel mode does nothing but `out`; each exit goes to the program and back by"
-                + " `KVM_RUN`. A run is 500 batches of 100 exits and counts its median batch; the two programs"
-                + " run in turns. Sources: `benchmarks/exits/exits.c` and `ExitBench` of hypervisor-native.");
+        report.add("A guest in 64-bit kernel mode executes `out` in a loop. Each VM exit returns to the" + " program, which re-enters the guest with `KVM_RUN`. A run is 500 batches of 100 exits, and" + " its result is the median batch. The two programs alternate. Sources:" + " `benchmarks/exits/exits.c` and `ExitBench` in hypervisor-native.");
         report.add(each);
         Summary cs = Summary.of(cUs);
         Summary js = Summary.of(javaUs);
         report.add(new ReportTable("", "median us", "worst run us")
                 .row("C", us(cs.median()), us(cs.worst()))
                 .row("Java", us(js.median()), us(js.worst())));
-        report.add(String.format(Locale.ROOT, "Java / C: %.2f (of the medians).", js.median() / cs.median()));
+        report.add(String.format(Locale.ROOT, "Java / C: %.2f (ratio of the medians).", js.median() / cs.median()));
     }
 
     private static String compile(Path folder) {
@@ -110,7 +111,7 @@ final class ExitsCommand implements Callable<Integer> {
     static double figure(String output) {
         Matcher found = FIGURE.matcher(output);
         if (!found.find()) {
-            throw new ToolException(ToolException.INTERNAL, "no exit_us in: " + output.strip());
+            throw new ToolException(ToolException.INTERNAL, "the benchmark program printed no exit_us value: " + output.strip());
         }
         return Double.parseDouble(found.group(1));
     }

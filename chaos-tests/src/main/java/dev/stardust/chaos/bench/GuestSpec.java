@@ -9,7 +9,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Random;
 
-/** The guest that is moved: the same for all. */
+/** Defines the guest (memory, disk and workload) that all migration and snapshot benchmarks use. */
 final class GuestSpec {
     static final int MEMORY_MIB = 256;
     static final int DISK_MIB = 64;

@@ -5,11 +5,11 @@ import dev.stardust.ops.demo.GuestLog.Heartbeat;
 import java.util.List;
 
 /**
- * What the guest itself says about a migration.
+ * The guest's own view of a migration, derived from its heartbeats.
  *
- * @param gapUs the longest it stood still from the last heartbeat before to the second after
- * @param idleGapUs the longest it stood still in the heartbeats of the quiet second before: the machine's own noise
- * @param wrong what is not right, empty when all is
+ * @param gapUs the longest stall from the last heartbeat before the migration to the second one after it
+ * @param idleGapUs the longest stall in the second before the migration, which shows the host's own noise
+ * @param wrong a description of the problem, or empty if there was none
  */
 record GuestVerdict(long gapUs, long idleGapUs, String wrong) {
     /**
@@ -56,7 +56,7 @@ record GuestVerdict(long gapUs, long idleGapUs, String wrong) {
         }
         // An idle guest has never read one.
         if (at.diskChecked() > 0 && last.diskChecked() <= at.diskChecked()) {
-            return "no disk block was read back since";
+            return "the guest has read back no disk block since the migration began";
         }
         return "";
     }

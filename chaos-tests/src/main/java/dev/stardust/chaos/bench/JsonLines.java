@@ -9,7 +9,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.Deque;
 
-/** Cuts a stream of bytes into JSON messages, one a line. */
+/** Splits a byte stream into JSON messages, one per line. */
 final class JsonLines {
     private static final int MAX_LINE_BYTES = 1 << 20;
     private static final ObjectMapper JSON = new ObjectMapper();

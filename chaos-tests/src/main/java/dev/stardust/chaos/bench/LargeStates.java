@@ -15,7 +15,10 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Starts of the test guest from much memory that is not on the host as a file yet, and many starts at once. */
+/**
+ * Measures two expensive cases of cloning: from a large snapshot whose memory the host must load lazily, and 100 clones
+ * at once.
+ */
 record LargeStates(LocalCluster cluster, Consumer<String> type) {
     private static final int LIMIT_MS = 300_000;
 
@@ -25,13 +28,13 @@ record LargeStates(LocalCluster cluster, Consumer<String> type) {
         start("large", "2GiB", "fill_mib=1800 hb_ms=100");
         List.of("snapshot create large", "rm --force large").forEach(type);
         for (int round = 0; round <= rounds; round++) {
-            took.time("until all its memory is there", () -> {
-                took.time("`clone` of a snapshot with 1,800 MiB in use: until its guest speaks", () -> {
+            took.time("until all its memory is loaded", () -> {
+                took.time("`clone` of a snapshot with 1,800 MiB in use: until the guest's first heartbeat", () -> {
                     type.accept("clone large-1 --name next");
                     speaks("next");
                 });
                 LocalCluster.await(
-                        "it is whole", LIMIT_MS, () -> Stream.of(bases.toFile().list())
+                        "the clone's memory is fully loaded", LIMIT_MS, () -> Stream.of(bases.toFile().list())
                                 .filter(ArrivingFile::is)
                                 .allMatch(name -> Files.exists(bases.resolve(name.replace(ArrivingFile.END, "")))));
             });
@@ -46,7 +49,7 @@ record LargeStates(LocalCluster cluster, Consumer<String> type) {
                     IntStream.rangeClosed(1, 100).mapToObj(n -> " many-" + n).collect(Collectors.joining());
             for (int round = 0; round <= rounds; round++) {
                 took.time(
-                        "`clone --count 100` of a running, idle one of 32 MiB; goal 3,000",
+                        "`clone --count 100` of a running, idle VM with 32 MiB; goal 3,000",
                         () -> type.accept("clone small --name many --count 100"));
                 type.accept("rm --force" + all);
             }
@@ -73,7 +76,7 @@ record LargeStates(LocalCluster cluster, Consumer<String> type) {
     }
 
     private void speaks(String vm) {
-        LocalCluster.await(vm + " speaks", LIMIT_MS, () -> GuestLog.read(
+        LocalCluster.await(vm + " prints a heartbeat", LIMIT_MS, () -> GuestLog.read(
                         cluster.members().get(0).serialLog(vm))
                 .last()
                 .isPresent());

@@ -5,7 +5,7 @@ import dev.stardust.hypervisor.kvm.KvmSystem;
 import dev.stardust.hypervisor.kvm.KvmVm;
 import java.util.List;
 
-/** QEMU as it runs the test guest beside us. */
+/** Describes QEMU's microvm machine type, which the benchmarks compare Stardust with. */
 public final class Microvm {
     public static final String PROGRAM = "qemu-system-x86_64";
 

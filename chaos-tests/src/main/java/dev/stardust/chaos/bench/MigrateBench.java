@@ -11,7 +11,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
-/** Moves the guests of all contenders to and fro, in blocks by turns, one guest at a time. */
+/**
+ * Runs the migration benchmark. The configurations alternate in blocks of migrations, and only one guest runs at a
+ * time.
+ */
 final class MigrateBench {
     private static final int BLOCK = 5;
     private static final int QUIET_MS = 1_000;
@@ -28,7 +31,7 @@ final class MigrateBench {
         this.out = out;
     }
 
-    /** What became of a contender: samples of finished migrations, and words on those that failed. */
+    /** The results of one configuration: a sample for each finished migration and a message for each failed one. */
     static final class Result {
         final List<Sample> samples = new ArrayList<>();
         final List<String> failures = new ArrayList<>();
@@ -110,7 +113,7 @@ final class MigrateBench {
 
     /** Waits for heartbeat {@code n}; gives its number. */
     private static long awaitHeartbeat(Contender contender, long n) throws IOException {
-        LocalCluster.await(contender.name() + "'s guest gives heartbeat " + n, HEARTBEAT_TIMEOUT_MS, () -> {
+        LocalCluster.await(contender.name() + "'s guest prints heartbeat " + n, HEARTBEAT_TIMEOUT_MS, () -> {
             try {
                 return lastHeartbeat(contender) >= n;
             } catch (IOException e) {
@@ -123,7 +126,7 @@ final class MigrateBench {
     private void tell(Contender contender, Result result, Sample s) {
         out.printf(
                 Locale.ROOT,
-                "%-22s %3d: %5d ms, guest stood still %6.1f ms (quiet before: %.1f), %6.1f MB on the wire; %s; %s%n",
+                "%-22s %3d: %5d ms, downtime %6.1f ms (baseline %.1f), %6.1f MB on the wire; %s; %s%n",
                 contender.name(),
                 result.done(),
                 s.moved().totalMs(),

@@ -24,28 +24,31 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
+/** Implements {@code stardust bench migrate}, which compares live migration in Stardust and in QEMU. */
 @Command(
         name = "migrate",
         mixinStandardHelpOptions = true,
-        description = "Live migration of a busy VM, plain and as a clone, beside QEMU's of the same guest. Needs root.")
+        footerHeading = "%nExample:%n",
+        footer = "  sudo ./stardust bench migrate --rounds 10 --peers none",
+        description = "Compare live migration in Stardust and in QEMU, with busy and idle guests. Needs root.")
 final class MigratePart implements Callable<Integer> {
     private static final int VARIANT_SHARE = 5;
     private static final int QEMU_DEFAULT_DOWNTIME_MS = 300;
     private static final String OWN_STATUS = "/proc/self/status";
 
-    @Option(names = "--rounds", paramLabel = "N", defaultValue = "50", description = "migrations of each (default 50)")
+    @Option(names = "--rounds", paramLabel = "N", defaultValue = "50", description = "Run N migrations for each row of the report, and N/5 for the extra QEMU configurations" + " (default: 50).")
     private int rounds;
 
     @Option(
             names = "--peers",
             paramLabel = "PEERS",
             defaultValue = "qemu",
-            description = "whom to measure beside us: qemu (default) or none")
+            description = "Choose what to compare Stardust with: qemu or none (default: qemu).")
     private String peers;
 
     @Option(
             names = "--only-peers",
-            description = "leave ourselves out: measures QEMU alone, writes no report",
+            description = "Measure only QEMU, and write no report file.",
             hidden = true)
     private boolean onlyPeers;
 
@@ -53,14 +56,14 @@ final class MigratePart implements Callable<Integer> {
             names = "--downtime-ms",
             paramLabel = "MS",
             defaultValue = "20",
-            description = "QEMU's downtime-limit (default 20)")
+            description = "Set QEMU's downtime-limit, in milliseconds (default: 20).")
     private int downtimeMs;
 
     @Option(
             names = "--rows",
             paramLabel = "REGEX",
             defaultValue = ".",
-            description = "only the rows whose names have a match")
+            description = "Measure only the report rows whose name contains a match for REGEX (default: all).")
     private Pattern rows;
 
     @Spec
@@ -83,12 +86,11 @@ final class MigratePart implements Callable<Integer> {
         report.add(MigrateReport.times(results));
         report.add(MigrateReport.bytes(results));
         if (withQemu()) {
-            report.add("QEMU: `" + String.join(" ", PeerMachine.here().words())
-                    + "`, max-bandwidth 10 GB/s, downtime-limit " + downtimeMs + " ms unless said otherwise.");
+            report.add("QEMU: `" + String.join(" ", PeerMachine.here().words()) + "`, max-bandwidth 10 GB/s, downtime-limit " + downtimeMs + " ms unless the row states another.");
         }
         String complaints = MigrateReport.complaints(results);
         if (!complaints.isEmpty()) {
-            report.add("Not right:\n\n" + complaints);
+            report.add("Problems:\n\n" + complaints);
         }
         if (!onlyPeers) {
             report.write(Report.home());
@@ -104,7 +106,7 @@ final class MigratePart implements Callable<Integer> {
 
     private void requirePrerequisites() throws IOException {
         if (!withQemu() && !peers.equals("none")) {
-            throw new ParameterException(spec.commandLine(), "--peers is qemu or none, not '" + peers + "'");
+            throw new ParameterException(spec.commandLine(), "--peers must be qemu or none, not '" + peers + "'");
         }
         if (rounds < 1) {
             throw new ParameterException(spec.commandLine(), "--rounds must be at least 1, not " + rounds);
@@ -119,15 +121,14 @@ final class MigratePart implements Callable<Integer> {
         for (String program : List.of("ip", "nsenter")) {
             if (!External.present(program)) {
                 throw new ToolException(
-                        ToolException.REFUSED, program + " is missing: apt-get install iproute2 util-linux");
+                        ToolException.REFUSED, program + " is not installed. Run 'sudo apt-get install iproute2 util-linux'");
             }
         }
 
         if (withQemu() && !External.present(Microvm.PROGRAM)) {
             throw new ToolException(
                     ToolException.REFUSED,
-                    Microvm.PROGRAM + " is missing: apt-get install qemu-system-x86, or leave it out with"
-                            + " --peers none");
+                    Microvm.PROGRAM + " is not installed. Run 'sudo apt-get install qemu-system-x86', or skip QEMU with --peers none");
         }
     }
 

@@ -8,20 +8,9 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.function.ToLongFunction;
 
-/** Tables of what the migrations came to: median and worst. */
+/** Formats the results of the migration benchmark as tables of median and worst values. */
 final class MigrateReport {
-    static final String METHOD = "One guest at a time is moved to and fro between two network namespaces on one bridge,"
-            + " the contenders taking turns in blocks of five. The guest has " + GuestSpec.MEMORY_MIB
-            + " MiB of memory, of which it fills 128 MiB (half of each page random) and rewrites 32 MiB at 100 MiB/s,"
-            + " and writes its disk (" + GuestSpec.DISK_MIB
-            + " MiB) at 256 KiB/s, reading each block back. It checks all"
-            + " itself: \"right\" means no error, no heartbeat missing or twice, disk blocks read back since.\n\n"
-            + "*Total* is from the order until the guest runs on the target, whose machine has to be made; *sending* is the part that the rounds take, as the mover reports it. *Downtime* is what the guest saw: the largest"
-            + " time between two signs of life less the sleep asked for, from the last heartbeat before to the second"
-            + " after; *quiet* is the same in the second before, the machine's own noise. An emulated guest's clock stops with it: there see *paused*, from the stop of one QEMU until the other runs, by their own times. *Wire* is what the source"
-            + " sent, counted at its veth, less the idle traffic of the second before; *back* what it received."
-            + " *RAM* and *disk* are what the mover sent of each. Stardust moves the blocks that the guest has written;"
-            + " QEMU's two ends share the disk's file.";
+    static final String METHOD = "One guest at a time migrates back and forth between two network namespaces on one bridge." + " The configurations alternate in blocks of five migrations. The guest has " + GuestSpec.MEMORY_MIB + " MiB of memory. It fills 128 MiB (half of each page is random) and rewrites 32 MiB at 100" + " MiB/s. It also writes to its disk (" + GuestSpec.DISK_MIB + " MiB) at 256 KiB/s and reads each block back. The guest verifies its own data. A migration" + " counts as \"right\" if the guest reports no error, no heartbeat is missing or repeated," + " and disk reads continue.\n\n*Total* runs from the request until the guest runs on the" + " target, and includes creating the target VM. *Sending* is the time spent in copy rounds," + " as Stardust or QEMU reports it. *Downtime* is measured by the guest: the longest gap" + " between two of its clock readings, minus the requested sleep, from the last heartbeat" + " before the migration to the second one after it. *Quiet* is the same measurement in the" + " second before the migration, and shows the host's own noise. An emulated guest's clock" + " stops while it is paused, so use *paused* there: the time from one QEMU stopping until" + " the other resumes, by QEMU's timestamps. *Wire* is the traffic that the source sent," + " counted at its veth, minus the idle traffic of the second before. *Back* is the traffic" + " that the source received. *RAM* and *disk* are the bytes of each that Stardust or QEMU" + " reports as sent. Stardust transfers the disk blocks that the guest has written; the two" + " QEMU processes share one disk file.";
 
     private MigrateReport() {}
 

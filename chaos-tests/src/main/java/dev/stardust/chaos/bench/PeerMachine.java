@@ -4,11 +4,12 @@ import dev.stardust.chaos.report.GuestRunner;
 import java.util.List;
 
 /**
- * The machine in which QEMU by itself runs the test guest: on what runs ours here.
+ * The machine options with which a standalone QEMU runs the test guest. It uses KVM if Stardust can on this host,
+ * otherwise emulation.
  *
- * @param words of its command line
- * @param disk the device of its disk
- * @param guestWords what its guest must be told
+ * @param words QEMU's arguments
+ * @param disk the device type of the disk
+ * @param guestWords extra arguments for the guest's command line
  */
 record PeerMachine(List<String> words, String disk, String guestWords) {
     static PeerMachine here() {

@@ -20,10 +20,13 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 
+/** Implements {@code stardust bench podman}, which compares everyday commands in Stardust and in podman. */
 @Command(
         name = "podman",
         mixinStandardHelpOptions = true,
-        description = "What people type every day, here and with podman: output, exit code and time.")
+        footerHeading = "%nExample:%n",
+        footer = "  ./stardust bench podman",
+        description = "Run everyday commands with both Stardust and podman, and compare output, exit code and" + " duration.")
 final class PodmanCommand implements Callable<Integer> {
     private static final int START_MS = 120_000;
     private static final int BUILD_S = 900;
@@ -42,10 +45,10 @@ final class PodmanCommand implements Callable<Integer> {
     public Integer call() throws IOException, InterruptedException {
         if (!External.present("podman") || !External.present("slirp4netns")) {
             throw new ToolException(
-                    ToolException.REFUSED, "podman or its network is missing: apt-get install podman runc slirp4netns");
+                    ToolException.REFUSED, "podman or slirp4netns is not installed. Run 'sudo apt-get install podman runc slirp4netns'");
         }
         Report report = new Report(
-                "bench-podman", "Everyday commands: Stardust beside podman", "./stardust bench podman", System.out);
+                "bench-podman", "Everyday commands: Stardust compared with podman", "./stardust bench podman", System.out);
         report.add(MachineDescription.text());
         List<String> wrong;
         try (Teardown teardown = new Teardown()) {
@@ -53,7 +56,7 @@ final class PodmanCommand implements Callable<Integer> {
             teardown.add(() -> LocalCluster.deleteTree(folder));
             wrong = compare(stardust(folder, teardown), podman(folder, teardown), report);
         }
-        report.add(wrong.isEmpty() ? "All as expected." : "Not as expected:\n\n- " + String.join("\n- ", wrong));
+        report.add(wrong.isEmpty() ? "All results were as expected." : "Unexpected results:\n\n- " + String.join("\n- ", wrong));
         report.write(Report.home());
         return wrong.isEmpty() ? 0 : ToolException.INTERNAL;
     }
@@ -111,8 +114,7 @@ final class PodmanCommand implements Callable<Integer> {
             same += row.same() ? 1 : 0;
             table.row("`" + row.ours().type().replace("|", "\\|") + "`", ms(ours), ms(theirs), row.why());
         }
-        report.add(same + " of " + Row.all().size()
-                + " lines print the same and end with the same code. The user guide tells of the differences.");
+        report.add(same + " of " + Row.all().size() + " commands have the same output and exit code. The user guide explains the differences.");
         report.add(table);
         return wrong;
     }

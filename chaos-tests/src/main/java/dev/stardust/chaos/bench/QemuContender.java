@@ -12,7 +12,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/** QEMU's live migration by TCP; the two share the disk's file, so no disk block moves. */
+/**
+ * Benchmarks QEMU's live migration over TCP. Source and target share the disk file, so no disk blocks are transferred.
+ */
 final class QemuContender implements Contender {
     private static final int PORT = 4444;
     private static final long MAX_BANDWIDTH = 10_000_000_000L;
@@ -120,7 +122,7 @@ final class QemuContender implements Contender {
             long start = System.nanoTime();
             running.execute("migrate", Map.of("uri", uri));
             JsonNode result = awaitEnd(start);
-            LocalCluster.await("QEMU's target runs", MOVE_TIMEOUT_MS, () -> runs(target));
+            LocalCluster.await("the guest runs on the target QEMU", MOVE_TIMEOUT_MS, () -> runs(target));
             QemuPeer source = running;
             long pausedUs = target.timeOf("RESUME") - source.timeOf("STOP");
             running = target;
@@ -157,7 +159,7 @@ final class QemuContender implements Contender {
                             + state.path("error-desc").asText());
                 default -> {
                     if (System.nanoTime() - startNs > TimeUnit.MILLISECONDS.toNanos(MOVE_TIMEOUT_MS)) {
-                        throw new IOException("QEMU's migration did not end in " + MOVE_TIMEOUT_MS / 1000 + " s");
+                        throw new IOException("QEMU's migration did not finish within " + MOVE_TIMEOUT_MS / 1000 + " s");
                     }
                     sleep();
                 }

@@ -10,7 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** One QEMU with the test guest. */
+/** A standalone QEMU process that runs the test guest for comparison with Stardust. */
 final class QemuPeer implements AutoCloseable {
     private static final int START_TIMEOUT_MS = 30_000;
 
@@ -73,7 +73,7 @@ final class QemuPeer implements AutoCloseable {
     }
 
     private void connect() throws IOException {
-        LocalCluster.await("QEMU's monitor is there", START_TIMEOUT_MS, () -> {
+        LocalCluster.await("QEMU's monitor accepts connections", START_TIMEOUT_MS, () -> {
             requireAlive();
             try {
                 qmp = new Qmp(socket);
@@ -86,7 +86,7 @@ final class QemuPeer implements AutoCloseable {
 
     private void requireAlive() {
         if (!process.isAlive()) {
-            throw new IllegalStateException("QEMU ended with exit code " + process.exitValue() + ": " + output());
+            throw new IllegalStateException("QEMU exited with code " + process.exitValue() + ": " + output());
         }
     }
 

@@ -13,7 +13,10 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/** A client of QEMU's monitor protocol, a command at a time; of events it keeps the times. For one thread. */
+/**
+ * A client for the QEMU Machine Protocol (QMP). It runs one command at a time and records the timestamps of events. Not
+ * thread-safe.
+ */
 public final class Qmp implements AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final int ANSWER_TIMEOUT_MS = 30_000;
@@ -53,8 +56,7 @@ public final class Qmp implements AutoCloseable {
         }
         JsonNode answer = receive("return", "error");
         if (answer.has("error")) {
-            throw new IOException("QEMU refuses " + command + ": "
-                    + answer.path("error").path("desc").asText());
+            throw new IOException("QEMU rejected the command " + command + ": " + answer.path("error").path("desc").asText());
         }
         return answer.get("return");
     }
@@ -62,7 +64,7 @@ public final class Qmp implements AutoCloseable {
     /** When the last such event before an answer happened, in microseconds of the wall clock. */
     long timeOf(String event) throws IOException {
         if (!eventsUs.containsKey(event)) {
-            throw new IOException("QEMU has told no " + event);
+            throw new IOException("QEMU has not sent a " + event + " event");
         }
         return eventsUs.get(event);
     }
@@ -86,13 +88,13 @@ public final class Qmp implements AutoCloseable {
             }
             long leftMs = TimeUnit.NANOSECONDS.toMillis(end - System.nanoTime());
             if (leftMs <= 0) {
-                throw new IOException("QEMU gave no answer in " + ANSWER_TIMEOUT_MS / 1000 + " s");
+                throw new IOException("QEMU did not respond within " + ANSWER_TIMEOUT_MS / 1000 + " s");
             }
             selector.select(leftMs);
             selector.selectedKeys().clear();
             in.clear();
             if (channel.read(in) < 0) {
-                throw new IOException("QEMU closed its monitor: it has ended");
+                throw new IOException("QEMU has exited and closed its monitor connection");
             }
             lines.accept(in.flip());
         }

@@ -1,11 +1,11 @@
 package dev.stardust.chaos.bench;
 
 /**
- * One migration.
+ * The measurements of one migration.
  *
- * @param moved what the mover reports
- * @param verdict what the guest says
- * @param wireBytes bytes that the source sent, counted at its veth, less the idle traffic
- * @param backBytes bytes that the source received meanwhile, likewise
+ * @param moved the statistics that Stardust or QEMU reported
+ * @param verdict the guest's own view
+ * @param wireBytes bytes that the source sent, counted at its veth, minus idle traffic
+ * @param backBytes bytes that the source received, counted the same way
  */
 record Sample(Contender.Moved moved, GuestVerdict verdict, long wireBytes, long backBytes) {}

@@ -22,7 +22,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 
-/** A busy guest is saved and goes back: by Stardust, by QEMU in two ways, and by libvirt. One guest runs at a time. */
+/**
+ * Measures snapshot and restore of a busy guest with Stardust, QEMU ({@code savevm} and migration to a file) and
+ * libvirt. Only one guest runs at a time.
+ */
 final class Saves {
     static final String SAVE = "save";
     static final String PAUSE = "pause";
@@ -69,10 +72,7 @@ final class Saves {
                 Timings.ratio(ms.medianMs(SAVE), of(SAVEVM).medianMs(SAVE)),
                 ms.cell(PAUSE),
                 ms.cell(BACK)));
-        return table + "\nGoals: a pause of " + PAUSE_GOAL_MS + " ms, on KVM 10; a save no longer than QEMU's."
-                + (libvirt
-                        ? ""
-                        : " libvirt was not measured: it takes the packages libvirt-clients and libvirt-daemon.");
+        return table + "\nGoals: a pause of at most " + PAUSE_GOAL_MS + " ms (10 ms on KVM), and a save no slower than QEMU's." + (libvirt ? "" : " libvirt was not measured: install the packages libvirt-clients and libvirt-daemon to" + " include it.");
     }
 
     private Timings of(String who) {
@@ -123,7 +123,7 @@ final class Saves {
     static void awaitWork(Path log) {
         int wanted = GuestLog.read(log).heartbeats().size() + 1000 / GuestSpec.HEARTBEAT_MS;
         LocalCluster.await(
-                "the guest works",
+                "the guest prints more heartbeats",
                 LIMIT_S * 1000,
                 () -> GuestLog.read(log).heartbeats().size() >= wanted);
         List<String> complaints = GuestLog.read(log).complaints();
@@ -179,7 +179,7 @@ final class Saves {
                 return now.path("downtime").asDouble();
             }
             if (status.equals("failed") || System.nanoTime() > endNs) {
-                throw new ToolException(ToolException.INTERNAL, "QEMU's migration to a file is " + now);
+                throw new ToolException(ToolException.INTERNAL, "QEMU's migration to a file failed or timed out: " + now);
             }
             LockSupport.parkNanos(LOOK_NS);
         }
@@ -189,7 +189,7 @@ final class Saves {
         String answer =
                 ask(qemu, "human-monitor-command", Map.of("command-line", line)).asText();
         if (!answer.isBlank()) {
-            throw new ToolException(ToolException.INTERNAL, "QEMU refuses " + line + ": " + answer);
+            throw new ToolException(ToolException.INTERNAL, "QEMU rejected the command '" + line + "': " + answer);
         }
     }
 

@@ -1,8 +1,8 @@
 package dev.stardust.chaos.bench;
 
 /**
- * The serial output of a VM that moves between hosts, each of which has its own file: the parts put together. A host's
- * file may begin with what the guest wrote elsewhere before, or only with what it wrote since it came.
+ * Joins the serial logs that a migrating VM leaves on each host. A host's log may start with the guest's earlier
+ * output, or contain only the output since the guest arrived.
  */
 final class SerialHistory {
     private final StringBuilder before = new StringBuilder();

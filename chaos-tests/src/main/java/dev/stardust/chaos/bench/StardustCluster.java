@@ -11,7 +11,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Three nodes, each in its own network namespace; VMs move between the first two, the third answers our requests. */
+/**
+ * The cluster for the migration benchmark: three nodes, each in its own network namespace. VMs migrate between the
+ * first two, and the third serves the API requests.
+ */
 final class StardustCluster implements AutoCloseable {
     static final int NODES = 3;
     static final String IMAGE = "bench";

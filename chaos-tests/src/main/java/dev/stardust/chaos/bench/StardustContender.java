@@ -17,12 +17,12 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Our own migration. */
+/** Benchmarks Stardust's live migration. */
 final class StardustContender implements Contender {
     private static final int READY_TIMEOUT_MS = 120_000;
     private static final int PAGE = 4096;
 
-    /** What the target has of the guest's memory. */
+    /** The part of the guest's memory that the target host already has before the migration. */
     enum Known {
         NOTHING,
         /** The base that it is a clone of. */
@@ -66,7 +66,7 @@ final class StardustContender implements Contender {
         starts++;
         vm = known.name().toLowerCase(Locale.ROOT).replace('_', '-') + (busy ? "-" : "-idle-") + starts;
         cluster.run(vm, at, known == Known.BASE ? null : (long) starts, busy);
-        LocalCluster.await(vm + " works", READY_TIMEOUT_MS, () -> log().last().isPresent());
+        LocalCluster.await(vm + " prints a heartbeat", READY_TIMEOUT_MS, () -> log().last().isPresent());
         if (known == Known.OLDER_COPY) {
             move();
         }
@@ -126,7 +126,7 @@ final class StardustContender implements Contender {
                             worker -> line.matcher(read(worker.resolve("log"))).results())
                     .mapToLong(found -> Long.parseLong(found.group(1)))
                     .max()
-                    .orElseThrow(() -> new IOException("no worker has told of " + vm + "'s " + event));
+                    .orElseThrow(() -> new IOException("no worker has logged QEMU's " + event + " event for VM " + vm));
         }
     }
 

@@ -24,11 +24,14 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
+/** Implements {@code stardust bench state}, which measures snapshots, restores, clones and cached boots. */
 @Command(
         name = "state",
         mixinStandardHelpOptions = true,
+        footerHeading = "%nExample:%n",
+        footer = "  ./stardust bench state --parts saves,starts",
         description =
-                "Snapshots beside QEMU's and libvirt's; starts from memory, copies and bundles beside their goals.")
+                "Compare snapshot speed with QEMU and libvirt, and measure how fast VMs start from" + " snapshots, clones and bundles.")
 final class StateCommand implements Callable<Integer> {
     private static final int START_MS = 180_000;
 
@@ -38,8 +41,8 @@ final class StateCommand implements Callable<Integer> {
     /** No command: the bench itself waits for that. */
     private static final String READY = "ready";
 
-    private static final String AT_ONCE = "the same again at once";
-    private static final String OF_QEMU = "processor time of its QEMU alone until then";
+    private static final String AT_ONCE = "the same command, repeated immediately";
+    private static final String OF_QEMU = "CPU time of the clone's QEMU until then";
 
     enum Part {
         SAVES,
@@ -48,14 +51,14 @@ final class StateCommand implements Callable<Integer> {
         LARGE
     }
 
-    @Option(names = "--rounds", paramLabel = "N", description = "of each, after one to warm up (default 5)")
+    @Option(names = "--rounds", paramLabel = "N", description = "Repeat each measurement N times, after one warm-up round (default: 5).")
     private int rounds = 5;
 
     @Option(
             names = "--parts",
             paramLabel = "PART",
             split = ",",
-            description = "of saves, starts, boots, large (default: all)")
+            description = "Run only these parts, separated by commas: saves, starts, boots, large (default: all).")
     private List<Part> parts = List.of(Part.values());
 
     @Override
@@ -97,7 +100,7 @@ final class StateCommand implements Callable<Integer> {
         return 0;
     }
 
-    /** Commands that are typed one after the other, and how long they should take. */
+    /** A sequence of commands to measure, and its target duration. */
     private record Goal(String what, String ms, List<String> commands) {}
 
     private ReportTable starts(Consumer<String> type, LocalCluster cluster, LocalCluster.Member node, Path bundle) {
@@ -106,12 +109,12 @@ final class StateCommand implements Callable<Integer> {
         Goal passing = new Goal("`run --rm busybox true`", kvm ? "100" : "500", List.of("run --rm busybox true"));
         Goal branch = new Goal("`clone`, then `exec`", "250", List.of("clone first --name next", answer));
         List<Goal> goals = List.of(
-                new Goal("`ps`: what any command takes", "", List.of("ps")),
+                new Goal("`ps`: the baseline cost of any command", "", List.of("ps")),
                 passing,
                 branch,
                 new Goal("`run --from SNAPSHOT`, then `exec`", "", List.of("run --name next --from first-1", answer)),
                 new Goal(
-                        "`run FILE`, until its agent answers",
+                        "`run FILE`, until the guest agent responds",
                         kvm ? "100" : "1000",
                         List.of("run " + bundle + " --name next", READY)),
                 new Goal("`run FILE`, then `exec`", "", List.of("run " + bundle + " --name next", answer)));
@@ -123,7 +126,7 @@ final class StateCommand implements Callable<Integer> {
                 .forEach(type);
         Consumer<String> step = command -> {
             if (command.equals(READY)) {
-                LocalCluster.await("next is ready", START_MS, () -> cluster.client(node)
+                LocalCluster.await("the VM 'next' is ready", START_MS, () -> cluster.client(node)
                         .get("/vms/next")
                         .path("ready")
                         .asBoolean());

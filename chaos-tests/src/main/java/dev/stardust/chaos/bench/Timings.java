@@ -8,7 +8,10 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 
-/** Milliseconds by what took them; the first of each warms up and does not count. */
+/**
+ * Collects durations in milliseconds by label. The first value of each label is a warm-up and is excluded from the
+ * median.
+ */
 final class Timings {
     private final Map<String, List<Double>> tookMs = new LinkedHashMap<>();
 

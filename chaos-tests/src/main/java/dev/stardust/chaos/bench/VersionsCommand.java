@@ -17,10 +17,13 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
+/** Implements {@code stardust bench versions}, which compares the speed of this version with an older one. */
 @Command(
         name = "versions",
         mixinStandardHelpOptions = true,
-        description = "Start, exec, disk and migration of this version and of an older one, in turns.")
+        footerHeading = "%nExample:%n",
+        footer = "  ./stardust bench versions --from ../stardust-old",
+        description = "Compare VM start, exec, disk I/O and migration in this version of Stardust and in an older" + " one.")
 final class VersionsCommand implements Callable<Integer> {
     private static final int START_MS = 180_000;
     private static final String WRITE =
@@ -30,10 +33,10 @@ final class VersionsCommand implements Callable<Integer> {
     @Option(
             names = "--from",
             paramLabel = "FOLDER",
-            description = "a built checkout of the other version; without it commit " + Version.FIRST + " is built")
+            description = "Use the built checkout in this directory as the older version (default: build commit " + Version.FIRST + ").")
     private Path from;
 
-    @Option(names = "--rounds", paramLabel = "N", description = "of each version, after one to warm up (default 7)")
+    @Option(names = "--rounds", paramLabel = "N", description = "Measure each version N times, after one warm-up round (default: 7).")
     private int rounds = 7;
 
     @Override
@@ -41,7 +44,7 @@ final class VersionsCommand implements Callable<Integer> {
         if (rounds < 1) {
             throw new ToolException(ToolException.USAGE, "--rounds must be at least 1, not " + rounds);
         }
-        Report report = new Report("bench-versions", "Beside an older version", "./stardust bench versions", System.out)
+        Report report = new Report("bench-versions", "Comparison with an older version", "./stardust bench versions", System.out)
                 .add(MachineDescription.text());
         try (Teardown teardown = new Teardown()) {
             Path folder = Files.createTempDirectory("stardust-versions-");
@@ -53,7 +56,7 @@ final class VersionsCommand implements Callable<Integer> {
             for (int round = 0; round <= rounds; round++) {
                 (round % 2 == 0 ? List.of(older, today) : List.of(today, older)).forEach(Side::round);
             }
-            report.add("Whole commands, medians of " + rounds + ".").add(table(older.took, today.took));
+            report.add("Times are for whole commands, as medians of " + rounds + " rounds.").add(table(older.took, today.took));
         }
         report.write(Report.home());
         return 0;
@@ -71,7 +74,7 @@ final class VersionsCommand implements Callable<Integer> {
         return table;
     }
 
-    /** Two nodes of one version, with a Linux VM. */
+    /** One side of the comparison: a two-node cluster of one version that runs a Linux VM. */
     private static final class Side {
         private final Version version;
         private final LocalCluster cluster;
@@ -91,7 +94,7 @@ final class VersionsCommand implements Callable<Integer> {
 
         void round() {
             time("start of a test guest", "run --name small --memory 128MiB --host node-1 --args fill_mib=64");
-            LocalCluster.await("it has filled its memory", START_MS, () -> GuestLog.read(first.serialLog("small"))
+            LocalCluster.await("the test guest has filled its memory", START_MS, () -> GuestLog.read(first.serialLog("small"))
                     .last()
                     .isPresent());
             time("its migration, 64 MiB filled", "migrate small --to node-2");

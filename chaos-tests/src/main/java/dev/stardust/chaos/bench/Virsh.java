@@ -13,7 +13,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/** libvirt with the test guest: its driver runs within virsh, on a folder of its own, and leaves the host's libvirt alone. */
+/**
+ * Measures save and restore of the test guest under libvirt. It uses the driver embedded in virsh with a private
+ * directory, so the host's libvirt is not affected.
+ */
 final class Virsh implements AutoCloseable {
     private static final int LIMIT_MS = 120_000;
     private static final Pattern TIME = Pattern.compile("\\(Time: ([0-9.]+) ms\\)");
@@ -79,11 +82,11 @@ final class Virsh implements AutoCloseable {
         process.getOutputStream().flush();
         asked++;
         LocalCluster.await(
-                "virsh answers",
+                "virsh responds",
                 LIMIT_MS,
                 () -> !process.isAlive() || TIME.matcher(said()).results().count() == asked);
         if (!process.isAlive() || said().contains("error: ")) {
-            throw new ToolException(ToolException.INTERNAL, "virsh refuses " + line + ": " + said());
+            throw new ToolException(ToolException.INTERNAL, "virsh failed to run '" + line + "': " + said());
         }
         return Double.parseDouble(
                 TIME.matcher(said()).results().toList().get(asked - 1).group(1));

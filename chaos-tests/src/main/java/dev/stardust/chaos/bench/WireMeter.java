@@ -2,7 +2,10 @@ package dev.stardust.chaos.bench;
 
 import java.util.function.LongSupplier;
 
-/** Counts bytes on a wire, less those that pass it anyhow: the idle rate is taken just before. */
+/**
+ * Measures the network traffic of an operation. It subtracts background traffic, whose rate it samples just before the
+ * operation.
+ */
 final class WireMeter {
     private final LongSupplier bytes;
     private final LongSupplier clockNs;

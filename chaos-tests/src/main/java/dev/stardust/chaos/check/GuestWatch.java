@@ -14,8 +14,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Watches one VM from outside, on a thread of its own: in which workers its vCPU is inside the guest, and what its
- * guest writes on which host. It believes the kernel and the guest, not our records.
+ * Monitors one VM from a background thread, to detect a guest that runs on two hosts at once. It samples the vCPU
+ * threads in {@code /proc} and reads the serial log on each host, so it does not depend on Stardust's own records.
  */
 public final class GuestWatch implements AutoCloseable {
     private static final long SAMPLE_MS = 5;
@@ -77,7 +77,7 @@ public final class GuestWatch implements AutoCloseable {
                 wrong.add("the guest runs on " + hosts + " at once");
             }
         } catch (RuntimeException e) {
-            wrong.add("the watch broke off: " + e);
+            wrong.add("monitoring of the guest failed: " + e);
             return false;
         }
         return true;
@@ -167,7 +167,7 @@ public final class GuestWatch implements AutoCloseable {
                 tail.close();
             }
         } catch (IOException e) {
-            throw new IllegalStateException("closing a serial log", e);
+            throw new IllegalStateException("cannot close a serial log", e);
         }
     }
 }

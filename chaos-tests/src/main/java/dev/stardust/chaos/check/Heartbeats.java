@@ -6,7 +6,9 @@ import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** The heartbeats of one guest, wherever they were written: each number once, none left out, none with an error. */
+/**
+ * Checks one guest's heartbeats across all hosts. Each number must appear exactly once, and none may report an error.
+ */
 final class Heartbeats {
     private static final Pattern BEAT = Pattern.compile("hb n=([0-9]{1,18}) .*");
     private static final Pattern ERRORS = Pattern.compile(".* (?:disk_)?errors=(?!0(?: |$)).*");
@@ -17,20 +19,19 @@ final class Heartbeats {
     /** Takes a line of a host's serial log. */
     void line(String host, String line) {
         if (line.startsWith("error") || line.startsWith("panic")) {
-            wrong.add("the guest complains on " + host + ": " + line);
+            wrong.add("the guest reported an error on " + host + ": " + line);
         }
         Matcher beat = BEAT.matcher(line);
         if (!beat.matches()) {
             return;
         }
         if (ERRORS.matcher(line).matches()) {
-            wrong.add("the guest's check failed on " + host + ": " + line);
+            wrong.add("the guest's self-check failed on " + host + ": " + line);
         }
         String before = beats.putIfAbsent(Long.parseLong(beat.group(1)), line);
         // Copies of a log have the same lines; a guest that ran twice counts the same and tells another time.
         if (before != null && !before.equals(line)) {
-            wrong.add("two guests told heartbeat " + beat.group(1) + ": '" + before + "' and, on " + host + ", '" + line
-                    + "'");
+            wrong.add("two guests printed heartbeat " + beat.group(1) + ": '" + before + "' and, on " + host + ", '" + line + "'");
         }
     }
 

@@ -11,7 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A thread that runs a VM's vCPU, as the kernel shows it.
+ * A host thread that runs one of a VM's vCPUs, as seen in {@code /proc}.
  *
  * @param host the host's name
  * @param thread the thread

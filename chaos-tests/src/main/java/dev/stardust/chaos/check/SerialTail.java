@@ -14,13 +14,16 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** Follows a serial log that may come late, be deleted and come again: whatever was written to it is seen. */
+/**
+ * Follows a serial log like {@code tail -F}. No output is missed if the file appears late, or is deleted and created
+ * again.
+ */
 final class SerialTail implements AutoCloseable {
     private final Path path;
     private final Consumer<String> onLine;
     private final List<Opened> opened = new ArrayList<>();
 
-    /** A file that was found at the path; it can be read on after it was deleted. */
+    /** An open log file, which stays readable after it is deleted. */
     private static final class Opened {
         private final Object key;
         private final FileChannel channel;
@@ -47,7 +50,7 @@ final class SerialTail implements AutoCloseable {
             }
             return bytes;
         } catch (IOException e) {
-            throw new UncheckedIOException("following " + path, e);
+            throw new UncheckedIOException("cannot read the serial log " + path, e);
         }
     }
 

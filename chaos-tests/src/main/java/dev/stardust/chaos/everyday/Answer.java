@@ -1,9 +1,9 @@
 package dev.stardust.chaos.everyday;
 
-/** What a line printed, and what it ended with. */
+/** The exit code, output and duration of a shell command. */
 public record Answer(int code, String out, String err, long ms) {
     @Override
     public String toString() {
-        return "code " + code + ", output '" + out.strip() + "', errors '" + err.strip() + "'";
+        return "exit code " + code + ", stdout '" + out.strip() + "', stderr '" + err.strip() + "'";
     }
 }

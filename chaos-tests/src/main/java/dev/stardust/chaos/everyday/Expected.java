@@ -5,10 +5,10 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * A line and what is known to come of it.
+ * A shell command and its expected result.
  *
- * @param out all that it prints, or a pattern of that between slashes
- * @param err a word of the error, or nothing
+ * @param out the complete standard output, or a regular expression between slashes
+ * @param err text that standard error must contain, or empty
  */
 public record Expected(String type, String out, String err, int code) {
     /** Reads it from a row; what {@code instead} has goes before. */
@@ -32,7 +32,7 @@ public record Expected(String type, String out, String err, int code) {
                 && (pattern
                         ? Pattern.matches(out.substring(1, out.length() - 1), answer.out())
                         : answer.out().equals(out));
-        return right ? Optional.empty() : Optional.of(type + ": " + answer + "; expected was " + this);
+        return right ? Optional.empty() : Optional.of(type + ": got " + answer + "; expected " + this);
     }
 
     /** Whether it is the same to who typed it. */
@@ -42,6 +42,6 @@ public record Expected(String type, String out, String err, int code) {
 
     @Override
     public String toString() {
-        return "code " + code + ", output '" + out.strip() + "'" + (err.isEmpty() ? "" : ", errors with '" + err + "'");
+        return "exit code " + code + ", stdout '" + out.strip() + "'" + (err.isEmpty() ? "" : ", stderr containing '" + err + "'");
     }
 }

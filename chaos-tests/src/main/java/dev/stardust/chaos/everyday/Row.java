@@ -10,9 +10,9 @@ import java.util.List;
 import java.util.stream.StreamSupport;
 
 /**
- * A line that people type every day, and what comes of it here and with podman.
+ * An everyday command, with its expected results under Stardust and under podman.
  *
- * @param why the difference in the user guide that explains why that is not the same; empty if it is
+ * @param why the documented difference that explains unequal results, or empty if they are equal
  */
 public record Row(Expected ours, Expected podmans, String why) {
     private static final String FILE = "commands.yaml";

@@ -15,7 +15,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 
-/** A shell in a folder of its own, to whose lines {@code $it} is one command or another. */
+/** Runs shell commands in a private directory, with {@code $it} set to the tool under test (Stardust or podman). */
 public final class Shell {
     private static final int LIMIT_S = 180;
     private static final String IMAGE =
@@ -69,7 +69,7 @@ public final class Shell {
         if (!process.waitFor(LIMIT_S, TimeUnit.SECONDS)) {
             process.descendants().forEach(ProcessHandle::destroy);
             External.end(process);
-            throw new ToolException(ToolException.TIMEOUT, line + " did not end within " + LIMIT_S + " s");
+            throw new ToolException(ToolException.TIMEOUT, line + " did not exit within " + LIMIT_S + " s");
         }
         long ms = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - beganNs);
         return new Answer(process.exitValue(), text(out), text(err), ms);

@@ -1,2 +1,2 @@
-/** The commands that people type every day, and what comes of them here and with podman. */
+/** Runs the same everyday commands with Stardust and with podman, and compares the results with the expected ones. */
 package dev.stardust.chaos.everyday;

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** What is done to a host in a network namespace of its own. */
+/** A network or process fault that can be injected on a test host, which runs in its own network namespace. */
 enum Blow {
     CUT_OFF,
     /** It is heard, and hears nothing. */

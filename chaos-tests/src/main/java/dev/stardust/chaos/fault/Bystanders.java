@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
-/** Guests that a fault must leave alone: none may end, move or be started anew. */
+/** Checks the VMs that a fault must not affect. None of them may stop, move or restart. */
 final class Bystanders {
     private static final long LONGEST_SILENCE_NS = TimeUnit.SECONDS.toNanos(5);
 
@@ -35,7 +35,7 @@ final class Bystanders {
     /** About once a second. A guest that was started anew counts its heartbeats from 1. */
     void look() {
         hosts.forEach((vm, host) -> GuestLog.read(host.serialLog(vm)).last().ifPresent(beat -> {
-            require(beat.n() >= beats.getOrDefault(vm, 0L), vm + " was started anew");
+            require(beat.n() >= beats.getOrDefault(vm, 0L), "VM " + vm + " was restarted, although the fault should not have affected it");
             beats.put(vm, beat.n());
         }));
     }
@@ -45,6 +45,6 @@ final class Bystanders {
         look();
         long sinceNs = System.nanoTime() - LONGEST_SILENCE_NS;
         hosts.forEach((vm, host) -> require(
-                stage.pulse().since(vm, sinceNs).equals(Optional.of(host)), vm + " has ended on " + host.name()));
+                stage.pulse().since(vm, sinceNs).equals(Optional.of(host)), "VM " + vm + " stopped running on " + host.name() + ", although the fault should not have affected it"));
     }
 }

@@ -27,30 +27,34 @@ import java.util.stream.IntStream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code stardust chaos}. */
+/**
+ * Implements {@code stardust chaos}, which injects faults into a local five-node cluster and checks that it recovers.
+ */
 @Command(
         name = "chaos",
         mixinStandardHelpOptions = true,
+        footerHeading = "%nExample:%n",
+        footer = "  sudo ./stardust chaos --faults cut-off,disk-full --leader",
         description =
-                "Strikes one of five nodes in network namespaces each round: its network, processes, disk or clock. No VM may run twice, and each must run again. Needs root.")
+                "Inject network, process, disk and clock faults into a local five-node cluster, one host" + " per round. Check that no VM runs twice and that every VM recovers. Needs root.")
 public final class ChaosCommand implements Callable<Integer> {
     private static final int HOSTS = 5;
     private static final int PORT_BASE = 7700;
 
-    @Option(names = "--rounds", paramLabel = "N", description = "so many (default: each fault once)")
+    @Option(names = "--rounds", paramLabel = "N", description = "Run N rounds, with one fault each (default: one round per fault).")
     private Integer rounds;
 
     @Option(
             names = "--faults",
             paramLabel = "NAME",
             split = ",",
-            description = "these in turn, of ${COMPLETION-CANDIDATES} (default: all, shuffled)")
+            description = "Inject these faults in order, separated by commas: ${COMPLETION-CANDIDATES} (default: all," + " in random order).")
     private List<Fault> named;
 
-    @Option(names = "--leader", description = "strike the registry's leader each time")
+    @Option(names = "--leader", description = "Inject every fault on the leader (default: on the host of a random VM).")
     private boolean atLeader;
 
-    @Option(names = "--seed", paramLabel = "SEED", description = "of which fault strikes which host (default 1)")
+    @Option(names = "--seed", paramLabel = "SEED", description = "Seed the random choice of faults and hosts (default: 1).")
     private long seed = 1;
 
     @Override
@@ -64,7 +68,7 @@ public final class ChaosCommand implements Callable<Integer> {
                         : named.stream().map(Fault::toString).collect(Collectors.joining(",", " --faults ", "")));
         Report report = new Report("chaos", "Chaos", command, System.out).add(MachineDescription.text());
         Path folder = Files.createTempDirectory("stardust-chaos-");
-        System.out.println("the nodes' logs are in " + folder + " until all has gone well");
+        System.out.println("The nodes' logs are in " + folder + ". They are deleted if the run succeeds.");
         try (Teardown teardown = new Teardown()) {
             report.add(run(stage(teardown, folder, faults, random), faults));
         }
@@ -82,7 +86,7 @@ public final class ChaosCommand implements Callable<Integer> {
         Collections.shuffle(all, random);
         List<Fault> turn = named == null ? all : named;
         if (turn.isEmpty()) {
-            throw new ToolException(ToolException.USAGE, "--faults names none");
+            throw new ToolException(ToolException.USAGE, "--faults needs at least one fault name, such as cut-off");
         }
         return IntStream.range(0, rounds == null ? turn.size() : rounds)
                 .mapToObj(round -> turn.get(round % turn.size()))
@@ -116,7 +120,7 @@ public final class ChaosCommand implements Callable<Integer> {
         Pulse pulse = new Pulse(nodes.members(), vms);
         ScheduledExecutorService watch = Daemons.one("pulse");
         teardown.add(watch::shutdownNow);
-        Daemons.every(watch, Stage.LOOK_MS, "the pulse", pulse::look);
+        Daemons.every(watch, Stage.LOOK_MS, "the heartbeat monitor", pulse::look);
         return new Stage(nodes, places, shims, vms, pulse, random);
     }
 
@@ -135,7 +139,7 @@ public final class ChaosCommand implements Callable<Integer> {
     }
 
     private ReportTable run(Stage stage, List<Fault> faults) throws IOException, InterruptedException {
-        ReportTable table = new ReportTable("fault", "host", "its VMs", "what came of it");
+        ReportTable table = new ReportTable("fault", "host", "its VMs", "outcome");
         stage.settle();
         int round = 0;
         for (Fault fault : faults) {
@@ -146,7 +150,7 @@ public final class ChaosCommand implements Callable<Integer> {
             String who = host.name() + (host.name().equals(leader(stage)) ? ", the leader" : "");
             int its = stage.vmsOn(host).size();
             round++;
-            System.out.println("round " + round + ": " + fault + " at " + who);
+            System.out.println("round " + round + ": injecting " + fault + " on " + who);
             String became = fault.strike(stage, host);
             stage.settle();
             table.row(fault.toString(), who, Integer.toString(its), became);

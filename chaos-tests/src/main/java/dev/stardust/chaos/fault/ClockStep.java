@@ -10,7 +10,10 @@ import java.nio.file.Files;
 import java.time.Duration;
 import java.util.List;
 
-/** A node's wall clock leaps. No guest may end for that, and the fence must hold when the host is then cut off. */
+/**
+ * Injects a jump of a node's wall clock. No guest may stop because of it, and fencing must still work when the host is
+ * then cut off from the network.
+ */
 final class ClockStep {
     private ClockStep() {}
 
@@ -27,7 +30,7 @@ final class ClockStep {
         String became = stage.strike(Blow.CUT_OFF, host);
         stage.settle();
         shim.shiftClock(Duration.ZERO);
-        return "they ran on; cut off, " + became;
+        return "VMs kept running; after a network cut, " + became;
     }
 
     private static void requireGuestsRunOn(Stage stage) throws InterruptedException {
@@ -47,6 +50,6 @@ final class ClockStep {
                 .atMs();
         require(
                 Math.abs(atMs - System.currentTimeMillis() - step.toMillis()) < Stage.LIMIT_MS,
-                "the clock of " + host.name() + " did not step");
+                "the injected clock jump had no effect on " + host.name());
     }
 }

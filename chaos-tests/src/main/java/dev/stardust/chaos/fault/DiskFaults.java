@@ -8,7 +8,9 @@ import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.time.Duration;
 
-/** A host's disk that is full, or slow. Its VMs may stay or go meanwhile, but the cluster must work on. */
+/**
+ * Injects a full or a slow disk on one host. That host's VMs may stay or fail over, but the cluster must keep working.
+ */
 final class DiskFaults {
     private static final Duration SLOW = Duration.ofMillis(200);
 
@@ -24,21 +26,21 @@ final class DiskFaults {
         }
         SmallDisks.fill(host);
         String became = stage.untilMoved(host, Stage.OUTLAST_S, second -> SmallDisks.fill(host))
-                .orElse("they stayed");
+                .orElse("VMs stayed on the host");
         Member other = stage.otherThan(host);
-        LocalCluster.await(host.name() + " is known to be full, or dead", Stage.LIMIT_MS, () -> {
+        LocalCluster.await("the cluster reports " + host.name() + " as full or dead", Stage.LIMIT_MS, () -> {
             JsonNode cluster = stage.nodes().client(other).get("/cluster");
             return cluster.path("full").path(0).asText().equals(host.name())
                     || cluster.path("alive").asInt() < cluster.path("hosts").asInt();
         });
         Probe probe = stage.probe(other);
         probe.requireReadOn(other);
-        require(!LocalCluster.nodeProcesses(host).isEmpty(), host.name() + " has ended on its full disk");
+        require(!LocalCluster.nodeProcesses(host).isEmpty(), "the node process of " + host.name() + " exited when its disk was full");
         SmallDisks.makeRoom(host);
         stage.settle();
         // It looks at its disk once a second.
         LocalCluster.await(
-                host.name() + " is known to have room", Stage.LIMIT_MS, () -> stage.nodes().members().stream()
+                "the cluster reports that " + host.name() + " has free space", Stage.LIMIT_MS, () -> stage.nodes().members().stream()
                         .allMatch(asked -> stage.nodes()
                                 .client(asked)
                                 .get("/cluster")
@@ -57,13 +59,13 @@ final class DiskFaults {
         Probe probe = stage.probe(stage.otherThan(host));
         probe.requireReadOn(host);
         probe.remove();
-        require(shim.delayedSyncs() > before, host.name() + " took chunks and a VM without a sync");
+        require(shim.delayedSyncs() > before, host.name() + " stored chunks and started a VM without syncing its disk");
         Bystanders others = Bystanders.beside(stage, host);
         shim.delaySyncs(STALLED);
         String became =
-                stage.untilMoved(host, Stage.OUTLAST_S, second -> others.look()).orElse("they stayed");
+                stage.untilMoved(host, Stage.OUTLAST_S, second -> others.look()).orElse("VMs stayed on the host");
         others.requireRunning();
         shim.delaySyncs(Duration.ZERO);
-        return became + "; " + (shim.delayedSyncs() - before) + " syncs were late";
+        return became + "; " + (shim.delayedSyncs() - before) + " disk syncs were delayed";
     }
 }

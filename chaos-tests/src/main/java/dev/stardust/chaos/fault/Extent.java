@@ -1,6 +1,6 @@
 package dev.stardust.chaos.fault;
 
-/** How much of a host is killed. */
+/** Selects which of a host's processes a test kills. */
 public enum Extent {
     /** The node process alone: its workers, and so its guests, live on. */
     NODE,

@@ -5,7 +5,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Locale;
 
-/** What a round does to a host. */
+/** The faults that {@code stardust chaos} can inject, one per round. */
 enum Fault {
     CUT_OFF,
     DEAFENED,

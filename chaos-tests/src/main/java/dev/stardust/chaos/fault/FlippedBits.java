@@ -12,7 +12,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Random;
 
-/** Damages each chunk of an image in the store of a host that runs. Guests must get the right bytes, there and elsewhere. */
+/**
+ * Corrupts every chunk of an image in a running host's chunk store. Guests on that host and on others must still read
+ * correct data.
+ */
 final class FlippedBits {
     private FlippedBits() {}
 
@@ -30,12 +33,12 @@ final class FlippedBits {
                 flipped += flip(file, probe.stamp(), stage.random());
             }
         }
-        require(flipped > 0, "the image is not in " + segments);
+        require(flipped > 0, "cannot corrupt the test image: none of its blocks were found in " + segments);
         probe.requireReadOn(host);
         probe.requireReadOn(other);
-        require(setAside.length() > setAsideBefore, host.name() + " has set no damaged chunk aside");
+        require(setAside.length() > setAsideBefore, host.name() + " did not quarantine any corrupt chunk");
         probe.remove();
-        return flipped + " bits; a new guest there read the right bytes";
+        return flipped + " bits flipped; a new guest on the host still read correct data";
     }
 
     /** One bit of each stamp in a file; gives how many. */

@@ -3,10 +3,10 @@ package dev.stardust.chaos.fault;
 import java.util.Random;
 
 /**
- * One kill in the middle of one migration.
+ * Specifies which process to kill during a migration, and when.
  *
  * @param vm the VM's name
- * @param delayMs how long after the moment
+ * @param delayMs the delay from the start of the chosen migration phase to the kill
  */
 public record KillPlan(String vm, Victim victim, Extent extent, Moment moment, long delayMs) {
     /** From the pause on it takes some 40 ms until the guest runs on the target, then the source lets go. */

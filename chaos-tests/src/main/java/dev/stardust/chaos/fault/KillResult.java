@@ -3,10 +3,10 @@ package dev.stardust.chaos.fault;
 import java.util.List;
 
 /**
- * What became of a migration in whose middle somebody was killed.
+ * The result of a migration during which a node was killed.
  *
- * @param outcome in words: where the VM is, or that it was lost
- * @param settledMs from the restart of the killed process until everything agreed
- * @param wrong what must not be; empty when all is right
+ * @param outcome a description of the VM's final state and host
+ * @param settledMs the time from restarting the killed process until the cluster was consistent
+ * @param wrong the failed checks, or empty if all passed
  */
 public record KillResult(KillPlan plan, String outcome, long settledMs, List<String> wrong) {}

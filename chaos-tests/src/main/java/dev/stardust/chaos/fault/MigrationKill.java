@@ -17,8 +17,9 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * Kills source, target or leader in the middle of a migration, starts it again and judges: exactly one owner, at most
- * one running guest at any time, data right, nothing paused for ever, no VM lost whose complete copy survived.
+ * Kills the source, the target or the leader during a live migration, restarts it and checks the result. The VM must
+ * have exactly one owner, never run twice, keep its data and not stay paused. It may be lost only if no complete copy
+ * survived.
  */
 public final class MigrationKill {
     /** A migration of this guest takes long enough to be hit, and converges. */
@@ -59,11 +60,11 @@ public final class MigrationKill {
             long ms = (System.nanoTime() - begin) / 1_000_000;
             long beat = watch.lastHeartbeat();
             LocalCluster.await(
-                    vm + " goes on after a calm migration", CALM_TIMEOUT_MS, () -> watch.lastHeartbeat() > beat + 3);
+                    vm + " keeps running after a migration without faults", CALM_TIMEOUT_MS, () -> watch.lastHeartbeat() > beat + 3);
             watch.finish();
             if (!watch.wrong().isEmpty() || !watch.ranOn().equals(Set.of(source.name(), target.name()))) {
                 throw new IllegalStateException(
-                        "a calm migration went wrong: " + watch.wrong() + ", ran on " + watch.ranOn());
+                        "a migration without faults failed its checks: " + watch.wrong() + "; the guest ran on " + watch.ranOn());
             }
             remove(vm);
             return ms;
@@ -152,7 +153,7 @@ public final class MigrationKill {
         boolean wentBack =
                 plan.victim() == Victim.TARGET && plan.extent() == Extent.HOST && outcome.contains(source.name());
         watch.wrong().stream()
-                .filter(told -> !(wentBack && told.startsWith("two guests told")))
+                .filter(told -> !(wentBack && told.startsWith("two guests printed")))
                 .forEach(wrong::add);
         return new KillResult(plan, outcome, ms, wrong);
     }
@@ -168,11 +169,11 @@ public final class MigrationKill {
                 owners.add(vm.path("host").asText() + " at epoch "
                         + vm.path("epoch").asText() + ", " + vm.path("state").asText());
             } catch (RuntimeException e) {
-                wrong.add(member.name() + " does not answer: " + e.getMessage());
+                wrong.add(member.name() + " does not respond: " + e.getMessage());
             }
         }
         if (owners.size() != 1) {
-            wrong.add("the nodes say: " + owners);
+            wrong.add("the nodes do not agree on the VM's host and state: " + owners);
         }
         if (!wrong.isEmpty()) {
             return wrong;
@@ -183,7 +184,7 @@ public final class MigrationKill {
                 .path("balance")
                 .asText()
                 .contains("on its way")) {
-            wrong.add("its migration is not over");
+            wrong.add("the VM's migration has not finished");
         }
         String owner = vm.path("host").asText();
         String state = vm.path("state").asText();
@@ -192,17 +193,17 @@ public final class MigrationKill {
         } else if (state.equals("failed")) {
             requireThreads(plan.vm(), List.of(), wrong);
             if (vm.path("reason").asText().isEmpty()) {
-                wrong.add("the VM is lost without a reason");
+                wrong.add("the VM has failed, but no reason is recorded");
             }
             if (!mayBeLost(plan, owner, source, target, watch)) {
-                wrong.add("a complete copy survived and is lost: " + vm);
+                wrong.add("the VM was lost although a complete copy survived: " + vm);
             }
         } else {
             wrong.add("the VM is " + state + ": " + vm.path("reason").asText());
         }
         for (Member member : cluster.members()) {
             if (!member.name().equals(owner) && Files.exists(member.vmFolder(plan.vm()))) {
-                wrong.add(member.name() + " still has a folder of the VM");
+                wrong.add(member.name() + " still has the VM's directory");
             }
         }
         return wrong;
@@ -253,10 +254,10 @@ public final class MigrationKill {
                 ? Set.of(vm.path("host").asText())
                 : Set.of();
         if (!writing.equals(expected)) {
-            wrong.add("guests write on " + writing + ", not on " + expected);
+            wrong.add("the VM's serial log grows on " + writing + ", but should grow on " + expected);
         }
         if (!expected.isEmpty() && watch.lastHeartbeat() <= beat) {
-            wrong.add("no heartbeat in " + WATCH_MS + " ms");
+            wrong.add("the guest printed no heartbeat in " + WATCH_MS + " ms");
         }
         return wrong;
     }

@@ -1,6 +1,6 @@
 package dev.stardust.chaos.fault;
 
-/** What the delay of a kill counts from. */
+/** The migration phase from which the delay of a kill is measured. */
 public enum Moment {
     /** The order to migrate. */
     ORDER,

@@ -17,7 +17,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 
-/** A new image, and guests that read all of it and tell what they got. */
+/**
+ * Checks that the cluster serves correct disk data. It imports a random image, and starts guests that read the whole
+ * image and print its checksum.
+ */
 final class Probe {
     private static final int BLOCK_BYTES = 4_096;
 
@@ -79,10 +82,10 @@ final class Probe {
         Optional<String> read = GuestLog.read(serial).diskSha256();
         require(
                 read.stream().allMatch(sha256::equals),
-                "a guest on " + host.name() + " was given other bytes than its image has");
+                "a guest on " + host.name() + " read data that differs from its image");
         nodes.client(asked).delete("/vms/" + NAME + "?force=true");
         LocalCluster.await(
-                "the probe is gone from " + host.name(), Stage.LIMIT_MS, () -> !Files.exists(host.vmFolder(NAME)));
+                "the probe VM is removed from " + host.name(), Stage.LIMIT_MS, () -> !Files.exists(host.vmFolder(NAME)));
         return read.isPresent();
     }
 

@@ -11,7 +11,10 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 
-/** Watches on which hosts the guests of VMs beat, by their serial logs alone. */
+/**
+ * Tracks the host on which each VM runs, and detects a VM that runs on two. It relies only on the growth of the serial
+ * logs.
+ */
 final class Pulse {
     /** Heartbeats are far closer: a guest that beats here, there and here again within so long runs twice. */
     private static final long TWICE_NS = TimeUnit.SECONDS.toNanos(3);
@@ -40,7 +43,7 @@ final class Pulse {
                     Long before = beatNs.put(log, nowNs);
                     Member other = last.put(vm, host);
                     if (before != null && nowNs - before < TWICE_NS && !host.equals(other) && !vm.equals(migrating)) {
-                        breaches.add(vm + " ran on " + host.name() + " and " + other.name());
+                        breaches.add(vm + " ran on " + host.name() + " and " + other.name() + " at the same time");
                     }
                 }
             }

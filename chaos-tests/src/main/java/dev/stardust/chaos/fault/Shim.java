@@ -13,7 +13,10 @@ import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** The wall clock and the syncs of one node's process, by {@code shim.c}. This machine's own clock is never set. */
+/**
+ * Shifts the wall clock and delays the disk syncs of one node process, through the preloaded library {@code shim.c}.
+ * The machine's real clock is never changed.
+ */
 final class Shim {
     private static final int BUILD_TIMEOUT_S = 60;
 

@@ -13,7 +13,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Data folders that are file systems of their own, in memory, so that each can get full. */
+/** Mounts a small tmpfs on each node's data directory, so that a test can fill one node's disk. */
 final class SmallDisks implements AutoCloseable {
     private static final int TIMEOUT_S = 60;
     private static final String BALLAST = "ballast";
@@ -73,7 +73,7 @@ final class SmallDisks implements AutoCloseable {
                 Files.deleteIfExists(disk.resolve(BALLAST));
                 run("cp", "-a", disk.toString(), kept.toString());
             } catch (ToolException e) {
-                System.err.println("not all logs are kept: " + e.getMessage());
+                System.err.println("cannot save all node logs: " + e.getMessage());
             } finally {
                 run("umount", "--lazy", disk.toString());
             }

@@ -15,7 +15,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 
-/** The cluster that faults strike, and what all of them ask of it. */
+/** The cluster that a chaos run injects faults into, with the operations and checks that all faults share. */
 record Stage(
         LocalCluster nodes,
         Map<Member, Network.Namespace> places,
@@ -32,7 +32,7 @@ record Stage(
     /** A blow lasts until the VMs of its host run elsewhere, but no longer: a link that flaps may keep its lease. */
     private static final int LONGEST_S = 45;
 
-    /** What is done about once a second while a fault lasts; for the first time with 0. */
+    /** An action that runs about once per second during a fault. The first call passes 0. */
     interface EachSecond {
         void at(int second) throws IOException;
     }
@@ -63,8 +63,8 @@ record Stage(
         List<String> its = vmsOn(host);
         Optional<String> moved = untilMoved(host, LONGEST_S, second -> blow.strike(host, places.get(host), second));
         blow.heal(nodes, host, places.get(host));
-        require(moved.isPresent() || blow == Blow.FLAPPING, its + " did not run elsewhere within " + LONGEST_S + " s");
-        return moved.orElse("they stayed");
+        require(moved.isPresent() || blow == Blow.FLAPPING, "the VMs " + its + " did not fail over within " + LONGEST_S + " s");
+        return moved.orElse("VMs stayed on the host");
     }
 
     /** Waits until all VMs of a host run elsewhere, and tells how long that took; empty if they do not in time. */
@@ -78,7 +78,7 @@ record Stage(
                 Thread.sleep(LOOK_MS);
                 if (its.stream().noneMatch(vm -> hostOf(vm).equals(host))) {
                     return Optional.of(String.format(
-                            Locale.ROOT, "they ran elsewhere after %.1f s", (System.nanoTime() - beganNs) / 1e9));
+                            Locale.ROOT, "VMs failed over after %.1f s", (System.nanoTime() - beganNs) / 1e9));
                 }
             }
         }
@@ -90,7 +90,7 @@ record Stage(
         long sinceNs = System.nanoTime();
         for (Member asked : nodes.members()) {
             for (String vm : vms) {
-                LocalCluster.await(asked.name() + " sees " + vm + " well", LIMIT_MS, () -> {
+                LocalCluster.await(asked.name() + " reports " + vm + " as running and protected by failover", LIMIT_MS, () -> {
                     JsonNode told = nodes.client(asked).get("/vms/" + vm + "/explanation");
                     return told.path("state").asText().equals("running")
                             && told.path("death").asText().startsWith("another host")
@@ -105,6 +105,6 @@ record Stage(
             }
         }
 
-        require(pulse.breaches().isEmpty(), "guests ran twice: " + pulse.breaches());
+        require(pulse.breaches().isEmpty(), "VMs ran on two hosts at once: " + pulse.breaches());
     }
 }

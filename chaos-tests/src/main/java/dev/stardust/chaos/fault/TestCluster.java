@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 
-/** A cluster of real processes with a small image, and what tests do with it again and again. */
+/** A local cluster of real node processes with a small disk image, and helpers for common test steps. */
 public final class TestCluster implements AutoCloseable {
     /** The image that every test guest gets. */
     public static final String IMAGE = "small";
@@ -92,7 +92,7 @@ public final class TestCluster implements AutoCloseable {
                         args,
                         "host",
                         host.name()));
-        LocalCluster.await(vm + " works on " + host.name(), GUEST_TIMEOUT_MS, () -> GuestLog.read(host.serialLog(vm))
+        LocalCluster.await(vm + " has checked its memory and disk on " + host.name(), GUEST_TIMEOUT_MS, () -> GuestLog.read(host.serialLog(vm))
                 .last()
                 .map(h -> h.n() > 1 && h.diskChecked() > 0)
                 .orElse(false));

@@ -1,6 +1,6 @@
 package dev.stardust.chaos.fault;
 
-/** Who is killed in the middle of a migration. */
+/** The role of the node that a test kills during a migration. */
 public enum Victim {
     SOURCE,
     TARGET,

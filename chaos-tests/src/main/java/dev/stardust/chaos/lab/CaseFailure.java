@@ -1,6 +1,6 @@
 package dev.stardust.chaos.lab;
 
-/** A case found what must not be. */
+/** Signals that a check in a lab test case failed. */
 public final class CaseFailure extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

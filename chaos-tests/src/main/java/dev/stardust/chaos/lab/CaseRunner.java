@@ -8,7 +8,7 @@ import java.io.StringWriter;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/** Runs cases one after the other and prints their markers. One that hangs is given up when its time is over. */
+/** Runs lab test cases one at a time and prints a result line for each. A case that hangs fails at its timeout. */
 final class CaseRunner {
     /** What is printed of a failed case's guests: their last lines. */
     private static final int MAX_LINES = 80;
@@ -71,7 +71,7 @@ final class CaseRunner {
                 return failure[0];
             }
             CaseFailure hang =
-                    new CaseFailure("it did not end within " + linuxCase.limit().toSeconds() + " s");
+                    new CaseFailure("the case did not finish within " + linuxCase.limit().toSeconds() + " s");
             hang.setStackTrace(thread.getStackTrace());
             thread.interrupt();
             return hang;

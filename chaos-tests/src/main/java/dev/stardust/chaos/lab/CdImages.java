@@ -9,8 +9,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The CDs of cases, made with Debian's boot loaders: each has two entries, "one" and "two", which start the same kernel with
- * another word on its command line. Entry one starts unasked when nobody types for some seconds.
+ * Builds bootable CD images for lab test cases with Debian's boot loaders. Each has the menu entries "one" and "two",
+ * which boot the same kernel with different command lines. Entry "one" boots by default after a few seconds.
  */
 final class CdImages {
     /** A file for guests to read, and what it says. */

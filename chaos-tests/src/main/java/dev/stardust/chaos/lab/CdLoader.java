@@ -1,6 +1,6 @@
 package dev.stardust.chaos.lab;
 
-/** The boot loader on a case's CD. */
+/** The boot loader on the CD image of a lab test case. */
 public enum CdLoader {
     ISOLINUX,
     GRUB

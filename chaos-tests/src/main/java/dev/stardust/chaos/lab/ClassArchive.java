@@ -13,9 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Classes that a JVM in the lab finds parsed already (AppCDS), since parsing them there takes most of its start. It is made
- * on the host by the lab's own runtime: it holds data only, no code for a CPU. Where it is missing or does not fit, that JVM
- * starts slower.
+ * Builds a class data sharing archive (AppCDS) for the JVM in the lab machine, where parsing classes takes most of the
+ * start-up time. The archive contains no machine code, so it is built on the host, with the lab's Java runtime. If it
+ * is missing or does not match, that JVM only starts more slowly.
  */
 final class ClassArchive {
     private static final Logger LOG = LoggerFactory.getLogger(ClassArchive.class);
@@ -36,7 +36,7 @@ final class ClassArchive {
             classes.addAll(Files.readAllLines(list));
         }
         if (classes.isEmpty()) {
-            LOG.warn("no list of classes, the lab's Java starts slower: it comes from './stardust build'");
+            LOG.warn("no class list was found, so Java starts more slowly in the lab machine. Run './stardust" + " build' to create it");
             return;
         }
         Path list = Files.write(archive.resolveSibling("classes"), classes);
@@ -54,7 +54,7 @@ final class ClassArchive {
                             "-cp",
                             String.join(":", classPath)));
         } catch (ToolException e) {
-            LOG.warn("no class archive, the lab's Java starts slower: {}", e.getMessage());
+            LOG.warn("cannot create the class archive, so Java starts more slowly in the lab machine: {}", e.getMessage());
         } finally {
             Files.delete(list);
         }

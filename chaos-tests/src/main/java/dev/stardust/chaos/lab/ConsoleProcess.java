@@ -18,8 +18,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A process whose output is a console of cases. Its end says nothing. It is killed when its time is over, when it does not
- * end by itself soon after its last verdict, when this JVM is told to end, and by the kernel when this JVM dies.
+ * Runs a process (QEMU or a JVM) that prints the results of lab test cases. Its exit code does not affect the results.
+ * The process is killed at its timeout, if it does not exit soon after the last result, and when this JVM exits or
+ * dies.
  */
 final class ConsoleProcess {
     private static final Logger LOG = LoggerFactory.getLogger(ConsoleProcess.class);
@@ -69,21 +70,21 @@ final class ConsoleProcess {
                     limitNs = Math.min(limitNs, took + END_LIMIT.toNanos());
                 }
                 if (took > limitNs) {
-                    return "it was killed after " + TimeUnit.NANOSECONDS.toSeconds(took) + " s";
+                    return "the process was killed after " + TimeUnit.NANOSECONDS.toSeconds(took) + " s";
                 }
                 if (care.isHopeless(Duration.ofNanos(took))) {
                     write(process, care.lastQuestion());
                     if (!care.lastQuestion().isEmpty()) {
                         process.waitFor(ANSWER_LIMIT.toMillis(), TimeUnit.MILLISECONDS);
                     }
-                    return "it hung and was killed after " + TimeUnit.NANOSECONDS.toSeconds(took) + " s";
+                    return "the process hung and was killed after " + TimeUnit.NANOSECONDS.toSeconds(took) + " s";
                 }
                 write(process, care.wake(Duration.ofNanos(took)));
             }
-            return "it ended with code " + process.exitValue();
+            return "the process exited with code " + process.exitValue();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new ToolException(ToolException.INTERNAL, "interrupted while cases ran", e);
+            throw new ToolException(ToolException.INTERNAL, "interrupted while running test cases", e);
         }
     }
 
@@ -95,7 +96,7 @@ final class ConsoleProcess {
             process.getOutputStream().write(text.getBytes(StandardCharsets.ISO_8859_1));
             process.getOutputStream().flush();
         } catch (IOException e) {
-            LOG.info("{} reads no more", process.pid(), e);
+            LOG.info("cannot write to the standard input of process {}", process.pid(), e);
         }
     }
 
@@ -109,7 +110,7 @@ final class ConsoleProcess {
                 out.flush();
             }
         } catch (IOException e) {
-            throw new UncheckedIOException("reading the console into " + log, e);
+            throw new UncheckedIOException("cannot copy the console output to " + log, e);
         }
     }
 }

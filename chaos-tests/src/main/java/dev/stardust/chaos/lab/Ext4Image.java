@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Disk images with a file system, made without mounting anything. */
+/** Builds ext4 disk images without mounting them. */
 final class Ext4Image {
     private static final int MKFS_TIMEOUT_S = 120;
     private static final long MIB = 1 << 20;

@@ -3,13 +3,14 @@ package dev.stardust.chaos.lab;
 import java.nio.file.Path;
 
 /**
- * What guests boot from.
+ * The paths of the files that the guests of lab test cases boot from.
  *
- * @param bzImage Debian's kernel as it comes
- * @param vmlinux the ELF file in it
- * @param initramfs busybox, modules and the cases' commands, as a cpio archive
- * @param discs a folder with the CD of each case that has one, the BIOS if any has, and the root and the agent's initramfs if any has them
- * @param result where a case puts its root as the guest left it, as large as it is
+ * @param bzImage Debian's unmodified kernel
+ * @param vmlinux the ELF file extracted from that kernel
+ * @param initramfs a cpio archive with busybox, kernel modules and the cases' commands
+ * @param discs a directory with the CD images, the BIOS, the root disk and the guest agent's initramfs, as far as
+ *     the cases need them
+ * @param result a disk of the root disk's size, to which a case copies the root disk after its guest has stopped
  */
 public record GuestFiles(Path bzImage, Path vmlinux, Path initramfs, Path discs, Path result) {
     static final String ROOT = "root.ext4";

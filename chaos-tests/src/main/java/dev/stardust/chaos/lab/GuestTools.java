@@ -10,9 +10,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Programs of this host with the shared libraries that they need, for a lab and for its guests: a folder with {@code bin}
- * and {@code lib}. Where they run, their libraries are looked for in {@code /lib64} and {@code /lib/x86_64-linux-gnu}, or
- * they are started by {@link #command}.
+ * Copies host programs and their shared libraries into a directory with {@code bin} and {@code lib}, for use in a lab
+ * machine or its guests. To run them there, provide the libraries at {@code /lib64} and {@code /lib/x86_64-linux-gnu},
+ * or use {@link #command}.
  */
 public final class GuestTools {
     private static final String LOADER = "lib/ld-linux-x86-64.so.2";
@@ -32,8 +32,7 @@ public final class GuestTools {
             Path program = External.find(each.getKey())
                     .orElseThrow(() -> new ToolException(
                             ToolException.REFUSED,
-                            each.getKey() + " is missing: sudo apt-get install --no-install-recommends "
-                                    + each.getValue()));
+                            each.getKey() + " is not installed. Run 'sudo apt-get install --no-install-recommends " + each.getValue() + "'"));
             Files.copy(program, bin.resolve(each.getKey()));
             for (Map.Entry<String, Path> library :
                     SharedLibraries.of(List.of(program), folder).entrySet()) {

@@ -13,7 +13,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.regex.Pattern;
 
-/** What this host's KVM is: a KVM without virtualization by the CPU emulates kernel code, and not all of it. */
+/**
+ * Detects whether this host's KVM can run an unmodified Linux. Without hardware virtualization, KVM emulates guest
+ * kernel code and does not support every instruction.
+ */
 public final class HostKvm {
     private static final Pattern CPU_VIRTUALIZES = Pattern.compile("(?m)^flags\\s*:.*\\b(svm|vmx)\\b");
     private static final long MEMORY_BYTES = 2 << 20;

@@ -8,7 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** A Java runtime of few modules, made by jlink from the JDK that this runs in. */
+/** Builds a minimal Java runtime for the lab machine, by running jlink on the current JDK. */
 final class JavaRuntime {
     private static final List<String> MODULES =
             List.of("java.base", "java.logging", "java.management", "java.naming", "java.xml", "jdk.unsupported");

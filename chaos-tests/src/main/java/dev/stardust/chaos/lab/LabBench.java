@@ -6,7 +6,10 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 
-/** A case that measures, run like a test's: in a lab machine, or on this host where its KVM runs Linux. */
+/**
+ * Runs a benchmark that is written as a lab test case. It runs directly on this host if its KVM can run Linux,
+ * otherwise in an emulated lab machine.
+ */
 public final class LabBench implements AutoCloseable {
     private final LinuxRun run;
     private final LinuxCase linuxCase;

@@ -13,13 +13,13 @@ import java.util.HexFormat;
 import java.util.List;
 
 /**
- * What was made once for the lab and is good for the next time. An entry's name tells its content (a version, or a
- * digest of what it was made from), so entries are never changed; the folder may be deleted at any time.
+ * A disk cache of files that are built for the lab machine. An entry's name contains a version or a digest of its
+ * inputs, so entries never change. The directory may be deleted at any time.
  */
 public record LabCache(Path folder) {
     private static final int DIGEST_DIGITS = 16;
 
-    /** Makes an entry: a file or a folder at a path where nothing is. */
+    /** Creates a cache entry (a file or a directory) at a path that does not exist yet. */
     public interface Maker {
         /** Makes it. */
         void make(Path path) throws IOException;

@@ -8,7 +8,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.spi.ToolProvider;
 
-/** The part of this program's class path that the cases use. In the lab every jar that is opened costs time. */
+/**
+ * Selects the part of the class path that lab test cases need, because opening each jar is slow in the emulated lab
+ * machine.
+ */
 final class LabClassPath {
     /** How the wanted artifacts' names begin, those first whose classes are most. */
     private static final List<String> ARTIFACTS = List.of(
@@ -93,7 +96,7 @@ final class LabClassPath {
         int code =
                 tool.run(System.out, System.err, "--create", "--file", jar.toString(), "-C", classes.toString(), ".");
         if (code != 0) {
-            throw new IOException("jar failed on " + classes + " with " + code);
+            throw new IOException("cannot pack " + classes + ": jar exited with code " + code);
         }
     }
 }

@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 
-/** The console of one run of cases, line by line: their markers and what stands between them. Used by several threads. */
+/** Parses the console output of a run of lab test cases into a result and a log for each case. Thread-safe. */
 final class LabConsole {
     /** What the lab's kernel says when it fails; it may, when it has several CPUs. */
     private static final List<String> KERNEL_FAILURES = List.of("soft lockup", "Kernel panic - not syncing");
@@ -103,7 +103,7 @@ final class LabConsole {
         for (String name : names) {
             Verdict verdict = verdicts.get(name);
             if (verdict == null) {
-                String why = begins.containsKey(name) ? "it came to no end: " : "it did not begin: ";
+                String why = begins.containsKey(name) ? "the case did not finish: " : "the case did not start: ";
                 verdict = new Verdict(name, false, why + end, since(name, TAIL_LINES));
             }
             all.add(verdict);

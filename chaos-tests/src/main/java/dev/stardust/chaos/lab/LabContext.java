@@ -10,7 +10,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** What a case works with. All that it starts and all its files are gone when it is over. */
+/**
+ * The environment of one lab test case: it starts guests and provides a temporary directory. Closing it destroys the
+ * guests and deletes the directory.
+ */
 public final class LabContext implements AutoCloseable {
     /**
      * Quiet, without what this machine does not have, and ending at once where Linux would wait for somebody to look. In a
@@ -86,7 +89,7 @@ public final class LabContext implements AutoCloseable {
     /** As {@link #build}, with more devices. */
     public LabGuest build(MachineSpec spec, List<DevicePart> parts, BlockBackend... disks) {
         synchronized (guests) {
-            check(!closed, "its time is over");
+            check(!closed, "cannot create a guest: the case has timed out");
             LabGuest guest = new LabGuest(
                     KvmMachine.create(spec, List.of(disks), parts, status -> {}), serialLog(spec.name()), deadlineNs);
             guests.add(guest);

@@ -17,7 +17,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
-/** A guest of a case: its machine and what it says on its serial port. Waiting ends with the case's time. */
+/** A VM started by a lab test case, with access to its serial output. Every wait fails at the case's timeout. */
 public final class LabGuest {
     /** Seldom: in a lab with one CPU each look takes it from the guest. */
     private static final int LOOK_MS = 100;
@@ -74,7 +74,7 @@ public final class LabGuest {
             Optional<String> line =
                     lines().stream().filter(l -> l.contains(text)).findFirst();
             if (line.isEmpty() && isOver(status)) {
-                throw new CaseFailure("no line with '" + text + "' before the machine came to its end: " + status);
+                throw new CaseFailure("no line with '" + text + "' before the VM stopped: " + status);
             }
             return line;
         });
@@ -91,7 +91,7 @@ public final class LabGuest {
             MachineStatus status = machine.statusNow();
             boolean seen = holds.getAsBoolean();
             LabContext.check(
-                    seen || !isOver(status), what + ": not seen before the machine came to its end: " + status);
+                    seen || !isOver(status), what + ": not seen before the VM stopped: " + status);
             return seen ? Optional.of(true) : Optional.empty();
         });
     }
@@ -103,13 +103,13 @@ public final class LabGuest {
      */
     public MachineStatus awaitEnd() {
         MachineStatus end = awaitOver();
-        LabContext.check(end.phase() == Phase.ENDED, "the machine failed: " + end);
+        LabContext.check(end.phase() == Phase.ENDED, "the VM failed: " + end);
         return end;
     }
 
     /** Waits until the machine is over, well or not. */
     public MachineStatus awaitOver() {
-        return poll("it does not end", () -> {
+        return poll("the VM did not stop", () -> {
             MachineStatus status = machine.statusNow();
             return isOver(status) ? Optional.of(status) : Optional.empty();
         });
@@ -139,7 +139,7 @@ public final class LabGuest {
             }
         }
         throw new CaseFailure(
-                otherwise + " within the case's time, or for a minute nothing; the machine: " + machine.statusNow());
+                otherwise + " within the case's time, or the guest was inactive for a minute; the machine: " + machine.statusNow());
     }
 
     /** Waits for a step of the machine. */
@@ -149,10 +149,10 @@ public final class LabGuest {
         } catch (ExecutionException e) {
             throw new IllegalStateException(e.getCause().getMessage(), e.getCause());
         } catch (TimeoutException e) {
-            throw new IllegalStateException("a step of the machine took more than " + STEP_LIMIT_S + " s", e);
+            throw new IllegalStateException("a VM operation took more than " + STEP_LIMIT_S + " s", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new CaseFailure("interrupted in a step of the machine");
+            throw new CaseFailure("interrupted while waiting for a VM operation");
         }
     }
 

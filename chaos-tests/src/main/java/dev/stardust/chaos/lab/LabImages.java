@@ -10,13 +10,13 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What a lab machine is started from.
+ * The kernel and disk images that a lab machine boots from.
  *
- * @param kernel the lab's own kernel, the same as its guests'
- * @param initramfs its first file system
- * @param base a disk with the Java runtime, shared libraries and the guests' kernels; cached, since it seldom changes
- * @param work a disk with our program, the guests' initramfs and the cases' CDs; made anew each time
- * @param result an empty disk that keeps what is written to it
+ * @param kernel the lab's kernel, which its guests use too
+ * @param initramfs the lab's initramfs
+ * @param base a disk with the Java runtime, shared libraries and guest kernels; cached, because it rarely changes
+ * @param work a disk with Stardust's jars, the guests' initramfs and the CD images; rebuilt for each run
+ * @param result an empty disk whose writes are kept after the run
  */
 record LabImages(Path kernel, Path initramfs, Path base, Path work, Path result) {
     private static final int COPY_TIMEOUT_S = 120;

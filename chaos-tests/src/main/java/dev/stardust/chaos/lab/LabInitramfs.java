@@ -10,7 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** The first file systems of the lab and of its guests: busybox, kernel modules and a script that is process 1. */
+/** Builds the initramfs of the lab machine and of its guests, from busybox, kernel modules and an init script. */
 final class LabInitramfs {
     private static final int BUILD_TIMEOUT_S = 60;
 

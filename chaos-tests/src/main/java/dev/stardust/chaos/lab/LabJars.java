@@ -6,10 +6,10 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * The jars of a class path and the archive of their classes, as they lie on a lab's work disk.
+ * The jars and the class data sharing archive that go on a lab machine's work disk.
  *
- * @param folder the one that they lie in
- * @param classPath relative to that folder
+ * @param folder the directory that contains them
+ * @param classPath the jars, relative to that directory
  */
 record LabJars(Path folder, List<String> classPath) {
     /** The archive's place in the folder. It is missing when it could not be made. */

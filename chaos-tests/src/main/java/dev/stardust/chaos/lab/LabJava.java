@@ -8,8 +8,8 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 
 /**
- * A folder like that of a JDK whose {@code bin/java} runs in a lab machine, with KVM and all files of this host. Surefire takes it for
- * the tests of our own VMM where this host's KVM will not do.
+ * Creates a directory that looks like a JDK, but whose {@code bin/java} runs the JVM in an emulated lab machine with
+ * KVM and this host's files. Surefire uses it to test Stardust's VMM on hosts without usable KVM.
  */
 public final class LabJava {
     /** What the lab's kernel needs; Debian's kernel for virtual machines has no 9p. */

@@ -10,13 +10,13 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * Debian's newest kernel for virtual machines and its static busybox, unpacked in the cache.
+ * The latest Debian kernel for virtual machines and a static busybox, unpacked in the lab cache.
  *
- * @param version of the kernel's package
- * @param bzImage the kernel as it comes
- * @param vmlinux the ELF file in it
- * @param modules its modules
- * @param busybox the program
+ * @param version the version of the kernel package
+ * @param bzImage the unmodified kernel
+ * @param vmlinux the ELF file extracted from the kernel
+ * @param modules the kernel's modules
+ * @param busybox the busybox executable
  */
 public record LabLinux(String version, Path bzImage, Path vmlinux, KernelModules modules, Path busybox) {
     private static final String BUSYBOX = "busybox-static";

@@ -4,8 +4,8 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * QEMU as a machine with a CPU of AMD, all of it emulated: its {@code /dev/kvm} behaves like hardware. It has no network,
- * and its disks forget what is written to them.
+ * Builds the QEMU command line of the lab machine, a fully emulated AMD host whose {@code /dev/kvm} behaves as on real
+ * hardware. The machine has no network, and only its result disk keeps writes.
  */
 final class LabMachine {
     private static final int MEMORY_MIB = 2048;

@@ -9,7 +9,10 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import org.slf4j.LoggerFactory;
 
-/** Runs cases in this JVM, on this machine's KVM: {@code LabMain BZIMAGE VMLINUX INITRAMFS DISCS RESULT CASE...}. */
+/**
+ * Runs lab test cases in this JVM, on the local KVM. Usage: {@code LabMain BZIMAGE VMLINUX INITRAMFS DISCS RESULT
+ * CASE...}.
+ */
 public final class LabMain {
     private static final int FILES = 5;
     private static final int ALIVE_MS = 5_000;

@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** How {@link LabMain} is started, in the lab and on a host. */
+/** Builds the JVM arguments that start {@link LabMain}, in a lab machine or directly on a host. */
 final class LabProgram {
     /** What starts fastest where code runs slowly: one compiler, one collector thread, no proof of our own code. */
     private static final List<String> FLAGS = List.of(

@@ -3,8 +3,9 @@ package dev.stardust.chaos.lab;
 import java.time.Duration;
 
 /**
- * Tells a lab that hangs from one that is slow, and wakes one that sleeps: QEMU now and then forgets that an interrupt of its
- * timer is pending (docs/internals/testing.md), and remembers it with the next interrupt, such as one of the serial port.
+ * A watchdog that distinguishes a hung lab machine from a slow one, and wakes a stalled one. QEMU occasionally misses a
+ * pending timer interrupt until another interrupt arrives (docs/internals/testing.md), so the watchdog writes to the
+ * serial port.
  */
 final class LabWatch implements ProcessCare {
     /** The cases' program says that it lives every few seconds; a kernel comes up in some 5 s on a quiet host. */
@@ -51,8 +52,7 @@ final class LabWatch implements ProcessCare {
             return "";
         }
         wokenAfter = took;
-        System.out.println("LabWatch: a lab that said nothing for "
-                + took.minus(heardAfter).toSeconds() + " s is woken");
+        System.out.println("LabWatch: the lab machine has printed nothing for " + took.minus(heardAfter).toSeconds() + " s; sending a newline to wake it");
         return "\n";
     }
 

@@ -3,7 +3,10 @@ package dev.stardust.chaos.lab;
 import java.time.Duration;
 import java.util.Optional;
 
-/** One thing that an unmodified Linux guest does under our VMM. To add one: a class in {@code cases}, a line in its list. */
+/**
+ * A test case that runs an unmodified Linux guest on Stardust's VMM. To add one, write a class in the package {@code
+ * cases} and list it in {@code LinuxCases}.
+ */
 public interface LinuxCase {
     /** Lower-case letters, digits and dashes. */
     String name();

@@ -3,7 +3,7 @@ package dev.stardust.chaos.lab;
 import dev.stardust.chaos.ToolException;
 import java.util.Locale;
 
-/** Where unmodified Linux guests run. */
+/** Selects where tests run Linux guests: directly on this host, or in an emulated lab machine. */
 enum LinuxMode {
     /** On this host where its KVM can run them, else in a lab. */
     AUTO,
@@ -23,6 +23,6 @@ enum LinuxMode {
                 return mode;
             }
         }
-        throw new ToolException(ToolException.REFUSED, "--linux is auto, host or lab, not '" + word + "'");
+        throw new ToolException(ToolException.REFUSED, "--linux must be auto, host or lab, not '" + word + "'");
     }
 }

@@ -15,7 +15,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 
-/** Runs cases with unmodified Linux guests, in a lab machine or on this host, and says what became of each. */
+/**
+ * Runs test cases with unmodified Linux guests, in an emulated lab machine or on this host, and returns the result of
+ * each.
+ */
 final class LinuxRun implements AutoCloseable {
     /** For the lab itself. */
     private static final Duration LAB_LIMIT = Duration.ofMinutes(2);
@@ -82,7 +85,7 @@ final class LinuxRun implements AutoCloseable {
                         : inLab && (v.isStuck() || (severalCpus && v.isAstray())))
                 .toList();
         if (!ofLab.isEmpty()) {
-            ofLab.forEach(v -> System.out.println("LinuxRun: " + v.name() + " gets one more lab: " + v.detail()));
+            ofLab.forEach(v -> System.out.println("LinuxRun: retrying " + v.name() + " in a new lab machine: " + v.detail()));
             verdicts.removeAll(ofLab);
             List<LinuxCase> again =
                     ofLab.stream().map(v -> LinuxCases.named(v.name())).toList();
@@ -106,7 +109,7 @@ final class LinuxRun implements AutoCloseable {
         try (TempFolder work = TempFolder.create(folder, name + "-")) {
             List<String> command = prepare(cases, work.path(), result(cases, work.path()));
             ProcessCare care = inLab ? watch : took -> false;
-            return ConsoleProcess.run(command, console, log, limit(cases), care) + "; its console is in " + log;
+            return ConsoleProcess.run(command, console, log, limit(cases), care) + "; the console log is " + log;
         }
     }
 

@@ -9,7 +9,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/** The whole lines of a guest's serial log. Waiting ends with the case's time. */
+/** Reads complete lines from a guest's serial log. Every wait fails at the test case's timeout. */
 public final class LogLines {
     /** Seldom: in a lab with one CPU each look takes it from the guest. */
     private static final int LOOK_MS = 200;
@@ -53,10 +53,10 @@ public final class LogLines {
                 Thread.sleep(LOOK_MS);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
-                throw new CaseFailure("interrupted: no line '" + beginning + "'");
+                throw new CaseFailure("interrupted while waiting for a guest line that starts with '" + beginning + "'");
             }
         }
-        throw new CaseFailure("no line '" + beginning + "' within the case's time");
+        throw new CaseFailure("the case timed out waiting for a guest line that starts with '" + beginning + "'");
     }
 
     @Override

@@ -5,12 +5,12 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A line by which the program in the lab tells what became of a case: {@code case NAME begin}, {@code case NAME ok DETAIL}
- * or {@code case NAME FAILED DETAIL}. Nothing else decides. What guests print is relayed behind a {@code |}, so that no
- * guest can print a marker.
+ * A console line that reports the progress of a lab test case: {@code case NAME begin}, {@code case NAME ok DETAIL} or
+ * {@code case NAME FAILED DETAIL}. Only these lines determine the result. Guest output is prefixed with {@code |}, so a
+ * guest cannot forge one.
  *
- * @param name the case's: lower-case letters, digits and dashes
- * @param detail one line, may be empty
+ * @param name the case's name, of lower-case letters, digits and dashes
+ * @param detail one line, which may be empty
  */
 record Marker(String name, Kind kind, String detail) {
     enum Kind {

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** The programs of this host with which a node makes networks, and gives folders to guests. */
+/** Locates the host programs that a node needs for guest networks and shared host directories. */
 final class NetworkTools {
     private static final List<String> NAMES = List.of("ip", "bridge", "nft", "sysctl", "dnsmasq", "virtiofsd");
     private static final List<String> FOLDERS =
@@ -31,8 +31,6 @@ final class NetworkTools {
                 .findFirst()
                 .orElseThrow(() -> new ToolException(
                         ToolException.REFUSED,
-                        "the lab needs " + name
-                                + "; install the packages iproute2, nftables, procps, dnsmasq-base and virtiofsd (on Debian 12"
-                                + " qemu-system-common)"));
+                        "the lab machine needs the program " + name + ". Install the packages iproute2, nftables, procps, dnsmasq-base and virtiofsd (on Debian" + " 12, qemu-system-common instead of virtiofsd)"));
     }
 }

@@ -13,8 +13,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
- * A lab machine that is switched off while a case works on the lab's third disk: what its kernel had not written yet is
- * lost. The disk stays from one time to the next.
+ * Simulates power loss by killing a lab machine while a test case writes to its third disk. Writes that the lab's
+ * kernel had not flushed are lost. The disk is kept between power cuts.
  */
 public final class PowerCutLab implements AutoCloseable {
     private static final long DISK_BYTES = 512L << 20;
@@ -61,7 +61,7 @@ public final class PowerCutLab implements AutoCloseable {
             }
             if (!done) {
                 throw new ToolException(
-                        ToolException.INTERNAL, "two labs hung, one after the other: see docs/internals/testing.md");
+                        ToolException.INTERNAL, "the lab machine hung twice in a row; see docs/internals/testing.md");
             }
         }
     }
@@ -87,8 +87,7 @@ public final class PowerCutLab implements AutoCloseable {
         if (!cut[0] && !watch.hung()) {
             throw new ToolException(
                     ToolException.INTERNAL,
-                    "the lab was not switched off at work: "
-                            + console.verdicts(end).get(0).describe());
+                    "the lab machine stopped before the planned power cut: " + console.verdicts(end).get(0).describe());
         }
         return cut[0];
     }

@@ -2,7 +2,7 @@ package dev.stardust.chaos.lab;
 
 import java.time.Duration;
 
-/** Looks after a process that may hang. Asked again and again, with the time it has run. */
+/** A watchdog for a process that may hang. It is polled with the time that the process has run so far. */
 interface ProcessCare {
     /** Whether it is to be killed at once. */
     boolean isHopeless(Duration took);

@@ -7,7 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** A disk that a guest has as its root: ext4 with a journal, busybox and a script that is process 1. */
+/** Builds and checks a guest's root disk: a journaled ext4 with busybox and an init script. */
 final class RootImage {
     static final int SIZE_MIB = 48;
 

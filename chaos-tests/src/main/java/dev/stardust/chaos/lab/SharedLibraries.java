@@ -9,7 +9,7 @@ import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** The shared libraries of this host that programs need. */
+/** Uses {@code ldd} to find the shared libraries that host programs need. */
 final class SharedLibraries {
     /** A line of ldd: with the file that a name was found as, or the dynamic loader's path alone. */
     private static final Pattern LINE = Pattern.compile("(?m)^\\t(?:(\\S+) => )?(/\\S+) \\(0x[0-9a-f]+\\)$");

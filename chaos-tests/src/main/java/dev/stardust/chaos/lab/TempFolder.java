@@ -5,7 +5,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** A folder that is gone, with all in it, when this is closed. */
+/** A temporary directory that is deleted with its contents on {@link #close}. */
 public record TempFolder(Path path) implements AutoCloseable {
     public static TempFolder create(Path parent, String prefix) throws IOException {
         return new TempFolder(Files.createTempDirectory(parent, prefix));

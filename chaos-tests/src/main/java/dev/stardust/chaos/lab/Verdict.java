@@ -4,10 +4,11 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * What became of one case.
+ * The result of one lab test case.
  *
- * @param detail how long it took, or why it failed
- * @param console the console lines between the case's begin and its end; of a case without an end, all since its begin
+ * @param detail the case's duration, or the reason why it failed
+ * @param console the console lines from the case's start to its end, or to the end of the output if it did not
+ *     finish
  */
 public record Verdict(String name, boolean ok, String detail, List<String> console) {
     private static final Pattern ASTRAY = Pattern.compile("KVM_EXIT_(SHUTDOWN|INTERNAL_ERROR)");

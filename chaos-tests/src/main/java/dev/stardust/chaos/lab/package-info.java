@@ -1,6 +1,9 @@
 /**
- * Unmodified Linux guests under our VMM. {@code LinuxRun} on the host makes the images and starts a lab machine (QEMU
- * emulating a CPU with AMD's virtualization) or, where {@code /dev/kvm} is hardware, {@code LabMain} itself; LabMain runs
- * the cases of {@code LinuxCases} one after the other and prints a {@code Marker} for each. See docs/internals/testing.md.
+ * Tests Stardust's VMM with unmodified Linux guests. On a host without hardware KVM, the tests run in a lab machine: a
+ * QEMU that emulates an AMD CPU with virtualization.
+ *
+ * <p>{@code LinuxRun} builds the images and starts {@code LabMain}, in the lab machine or directly on the host. {@code
+ * LabMain} runs the cases in {@code LinuxCases} and prints a {@code Marker} line for each. See
+ * docs/internals/testing.md.
  */
 package dev.stardust.chaos.lab;

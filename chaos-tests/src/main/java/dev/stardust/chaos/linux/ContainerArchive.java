@@ -17,7 +17,10 @@ import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.compress.archivers.tar.TarConstants;
 
-/** An image as {@code docker save} writes one: busybox, by the names of the programs that it is, and a user named ann. */
+/**
+ * Writes a small container image in the format of {@code docker save}, for tests. It contains busybox, its applet links
+ * and a user named ann.
+ */
 public final class ContainerArchive {
     private static final int PROGRAM = 0100755;
     private static final int TEXT = 0100644;

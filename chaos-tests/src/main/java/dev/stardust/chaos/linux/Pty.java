@@ -11,8 +11,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 
 /**
- * A command at a pseudo-terminal of script(1), typed at and watched as a user would. It is killed when this is closed, and by the kernel
- * when this JVM dies.
+ * Runs a command on a pseudo-terminal through script(1), so that a test can type input and wait for output. The command
+ * is killed on {@link #close} and when this JVM dies.
  */
 public final class Pty implements AutoCloseable {
     private static final long LOOK_MS = 10;
@@ -69,7 +69,7 @@ public final class Pty implements AutoCloseable {
             }
         } catch (IOException e) {
             synchronized (shown) {
-                shown.append("[the terminal broke: ").append(e.getMessage()).append(']');
+                shown.append("[cannot read the terminal: ").append(e.getMessage()).append(']');
             }
         }
     }
@@ -100,8 +100,7 @@ public final class Pty implements AutoCloseable {
                 }
             }
             if (over || System.nanoTime() > end) {
-                throw new AssertionError("the terminal does not show '" + text + "'"
-                        + (over ? ", its command has ended" : " within " + limit) + ", but: " + shown());
+                throw new AssertionError("the terminal did not show '" + text + "'" + (over ? " before the command exited" : " within " + limit) + "; its output was: " + shown());
             }
             Thread.sleep(LOOK_MS);
         }
@@ -117,7 +116,7 @@ public final class Pty implements AutoCloseable {
     /** Waits for the command's end; its exit code, 128 and the signal when one ended it. */
     public int await(Duration limit) throws InterruptedException {
         if (!process.waitFor(limit.toMillis(), TimeUnit.MILLISECONDS)) {
-            throw new AssertionError("the command did not end within " + limit + ": " + shown());
+            throw new AssertionError("the command did not exit within " + limit + ": " + shown());
         }
         reader.join(limit.toMillis());
         return process.exitValue();

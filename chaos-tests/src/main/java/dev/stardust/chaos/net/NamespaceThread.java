@@ -5,7 +5,7 @@ import dev.stardust.hypervisor.libc.OpenFlags;
 import java.util.concurrent.Callable;
 import java.util.concurrent.FutureTask;
 
-/** Threads of this process whose sockets are in a network namespace. */
+/** Runs code on a thread that has joined a network namespace, so that its sockets belong to that namespace. */
 public final class NamespaceThread {
     private static final long SYS_SETNS = 308;
     private static final long CLONE_NEWNET = 0x4000_0000;

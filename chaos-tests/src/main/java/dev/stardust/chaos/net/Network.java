@@ -10,8 +10,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Network namespaces on one bridge: each stands for a host, and the far end of its veth pair counts what it sends.
- * This process reaches them by the bridge. Needs root and iproute2.
+ * A test network: one bridge, and a network namespace for each simulated host. The veth pair of each host counts its
+ * traffic, and this process reaches the hosts through the bridge. Needs root and iproute2.
  */
 public final class Network implements AutoCloseable {
     private static final String MASK = "/24";
@@ -29,11 +29,11 @@ public final class Network implements AutoCloseable {
     }
 
     /**
-     * A host of the network.
+     * The network namespace of one simulated host.
      *
-     * @param name of the namespace
-     * @param address its address on the bridge
-     * @param veth the end of its pair that is at the bridge
+     * @param name the namespace's name
+     * @param address the host's IP address
+     * @param veth the end of the host's veth pair that is attached to the bridge
      */
     public record Namespace(String name, String address, String veth) {
         /** A command that runs in here; as {@code nsenter} becomes it, it keeps its process id. */
@@ -75,10 +75,7 @@ public final class Network implements AutoCloseable {
         if (Files.exists(Path.of("/sys/class/net/" + network.bridge))) {
             throw new ToolException(
                     ToolException.CONFLICT,
-                    "the bridge " + network.bridge
-                            + " is there already: another of these runs, or one was killed. If none"
-                            + " runs: for n in $(ip netns list | grep -o '^" + prefix + "-[a-z0-9-]*'); do ip netns del"
-                            + " $n; done; ip link del " + network.bridge);
+                    "the bridge " + network.bridge + " already exists: another run is in progress, or an earlier one was killed. If none is in" + " progress, clean up with: for n in $(ip netns list | grep -o '^" + prefix + "-[a-z0-9-]*'); do ip netns del $n; done; ip link del " + network.bridge);
         }
         try {
             ip("link", "add", network.bridge, "type", "bridge");

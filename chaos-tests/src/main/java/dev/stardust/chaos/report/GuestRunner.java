@@ -10,7 +10,10 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** What runs guests on this host, of what the setting {@code --hypervisor} allows; as nodes find it out. */
+/**
+ * Detects whether guests run on KVM or on QEMU on this host. It uses the same probe as a node, and respects {@code
+ * --hypervisor}.
+ */
 public final class GuestRunner {
     private static KvmSupport kvm;
 
@@ -20,7 +23,7 @@ public final class GuestRunner {
     public static synchronized KvmSupport kvm() {
         if (kvm == null) {
             String allowed = System.getenv().getOrDefault("STARDUST_HYPERVISOR", Hypervisor.AUTO.label());
-            kvm = allowed.equals(Hypervisor.QEMU.label()) ? KvmSupport.none("--hypervisor qemu keeps off it") : ask();
+            kvm = allowed.equals(Hypervisor.QEMU.label()) ? KvmSupport.none("--hypervisor qemu disables KVM") : ask();
         }
         return kvm;
     }
@@ -34,13 +37,13 @@ public final class GuestRunner {
                 Files.delete(folder);
             }
         } catch (IOException e) {
-            throw new UncheckedIOException("KVM could not be tried", e);
+            throw new UncheckedIOException("cannot test whether KVM works", e);
         }
     }
 
     /** For people: what figures of guests were taken on. */
     static String text() {
-        return kvm().usable() ? "KVM" : "QEMU, which translates their code";
+        return kvm().usable() ? "KVM" : "QEMU with software emulation";
     }
 
     /**
@@ -54,7 +57,7 @@ public final class GuestRunner {
         if (!kvm().usable()) {
             throw new ToolException(
                     ToolException.REFUSED,
-                    what + " is measured on KVM, which runs no guests here: " + kvm().why() + instead);
+                    "measuring " + what + " needs KVM, which cannot run guests on this host: " + kvm().why() + instead);
         }
     }
 }

@@ -6,7 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** What figures were measured on. */
+/** Describes the machine that a benchmark runs on, for its report. */
 public final class MachineDescription {
     private MachineDescription() {}
 

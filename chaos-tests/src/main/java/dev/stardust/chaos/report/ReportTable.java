@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** A table that reads well on a terminal and is Markdown. Columns but the first are figures: right-aligned. */
+/** A Markdown table that is padded to be readable on a terminal. All columns except the first are right-aligned. */
 public final class ReportTable {
     private final List<List<String>> rows = new ArrayList<>();
 

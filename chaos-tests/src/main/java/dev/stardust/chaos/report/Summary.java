@@ -4,11 +4,11 @@ import java.util.Arrays;
 import java.util.Collection;
 
 /**
- * What a set of figures comes to.
+ * The count, median and maximum of a set of measurements.
  *
- * @param count how many there were
- * @param median the middle one, or the mean of the two in the middle; NaN of none
- * @param worst the largest; NaN of none
+ * @param count the number of values
+ * @param median the median, or NaN if there are no values
+ * @param worst the largest value, or NaN if there are no values
  */
 public record Summary(int count, double median, double worst) {
     /** The summary of figures in any order. */

@@ -20,8 +20,8 @@ import javax.xml.stream.XMLStreamException;
 import javax.xml.stream.XMLStreamReader;
 
 /**
- * What became of a run of tests, by the reports that Surefire left: how many ran where, and whether a test class ran
- * nowhere. All tests are listed in {@code target/tests.txt}, the same on every host.
+ * Summarizes a test run from Surefire's reports: how many tests ran on the host and in lab machines, which failed, and
+ * which classes did not run. It lists all tests in {@code target/tests.txt}, which is identical on every host.
  */
 public final class TestRun {
     private static final int MOST_OF_A_MESSAGE = 300;
@@ -168,7 +168,7 @@ public final class TestRun {
                         .map(place -> place.getKey() + ": " + place.getValue())
                         .collect(Collectors.joining(", ")));
         skipped.forEach(test -> out.println("stardust: skipped: " + test));
-        again.forEach(test -> out.println("stardust: passed only when run again: " + test));
+        again.forEach(test -> out.println("stardust: passed only on retry: " + test));
         failed.forEach(test -> out.println("stardust: failed: " + test));
     }
 
@@ -177,7 +177,7 @@ public final class TestRun {
         TestRun run = read(project, inLabs);
         run.tell(out);
         List<String> missing = whole ? run.ranNowhere(project) : List.of();
-        missing.forEach(name -> out.println("stardust: ran nowhere: " + name));
+        missing.forEach(name -> out.println("stardust: test class did not run: " + name));
         if (whole) {
             Path list = Files.createDirectories(project.resolve("target")).resolve("tests.txt");
             Files.write(

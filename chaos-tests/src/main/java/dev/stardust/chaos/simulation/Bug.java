@@ -1,6 +1,6 @@
 package dev.stardust.chaos.simulation;
 
-/** A fault that is planted, to show that the simulation would find it. */
+/** A bug that is injected on purpose, to prove that the simulation detects it. */
 public enum Bug {
     NONE,
     /** The registry takes a volume's writes from whoever sends them. */

@@ -15,11 +15,12 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Two clusters under faults, which their seed repeats: one runs VMs, the other keeps chunks while its hosts come and go.
+ * The result of one deterministic simulation run. The seed determines the faults in two simulated clusters: one runs
+ * VMs, and the other stores chunks while hosts join and leave.
  *
- * @param departures hosts that left or were removed
- * @param copies of chunks, given after their import
- * @param breach the invariant that did not hold, or empty
+ * @param departures the number of hosts that left or were removed
+ * @param copies the number of chunk replicas created after the import
+ * @param breach the violated invariant, or empty
  */
 public record History(long seed, long steps, int failovers, int departures, int copies, String breach) {
     private static final long STORM_NS = 150_000 * World.MS;

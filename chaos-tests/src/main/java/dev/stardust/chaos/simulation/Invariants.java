@@ -10,9 +10,12 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
 
-/** What must hold whatever happens. Each fails with {@link Breach}. */
+/**
+ * Checks the safety invariants of a simulated cluster, such as that no VM runs on two hosts. A violation throws {@link
+ * Breach}.
+ */
 final class Invariants {
-    /** One does not hold. */
+    /** Signals that an invariant was violated. */
     static final class Breach extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
@@ -43,7 +46,7 @@ final class Invariants {
         Set<String> running = new HashSet<>();
         for (SimulatedHost host : world.hosts) {
             if (host.runsGuests()) {
-                host.guests.keySet().forEach(vm -> require(running.add(vm), () -> vm + " runs twice"));
+                host.guests.keySet().forEach(vm -> require(running.add(vm), () -> vm + " runs on two hosts"));
             }
         }
     }
@@ -53,7 +56,7 @@ final class Invariants {
             if (!copy.equals(before.all(Kind.REPLICAS).get(vm))) {
                 require(
                         part(copy, 1) == now.placed(vm).epoch(),
-                        () -> "the volume of " + vm + " took a write of an earlier epoch");
+                        () -> "the volume of " + vm + " accepted a write from an earlier epoch");
             }
         });
         if (!before.placements().equals(now.placements())) {
@@ -65,10 +68,10 @@ final class Invariants {
                 failovers += was.equals(now.placed(vm)) ? 0 : 1;
             });
             for (HostView host : HostView.of(now)) {
-                require(host.freeMib() >= 0, () -> host.name() + " is overbooked");
+                require(host.freeMib() >= 0, () -> host.name() + " has more memory reserved than it offers");
                 require(
                         host.groups().values().stream().allMatch(members -> members == 1),
-                        () -> host.name() + " has VMs that are to be apart");
+                        () -> host.name() + " runs VMs that must be on different hosts");
             }
         }
     }
@@ -86,12 +89,12 @@ final class Invariants {
         ReplicaEntry copy = picture.all(Kind.REPLICAS).get(vm);
         require(
                 copy == null || world.hosts.stream().anyMatch(host -> host.has(copy.base())),
-                () -> "no disk has what " + vm + " had flushed");
+                () -> "no host has the data that " + vm + " had flushed");
         long count = copy == null ? 0 : part(copy, 2);
         ReplicaEntry latest = world.picture().all(Kind.REPLICAS).get(vm);
         require(
                 (latest == null ? 0 : part(latest, 2)) >= acknowledged.getOrDefault(vm, 0L),
-                () -> vm + " has lost a write that it was acknowledged");
+                () -> vm + " lost an acknowledged write");
         return Math.max(count, latest == null ? 0 : part(latest, 2));
     }
 
@@ -104,7 +107,7 @@ final class Invariants {
                                 .anyMatch(host -> host.id.equals(place.host())
                                         && host.runsGuests()
                                         && host.guests.containsKey(vm)),
-                        () -> vm + " does not run where it is placed, though all is well"));
-        require(picture.all(Kind.LEFT_BEHIND).isEmpty(), () -> "hosts still have what is another's");
+                        () -> vm + " does not run on its assigned host, although all faults have ended"));
+        require(picture.all(Kind.LEFT_BEHIND).isEmpty(), () -> "hosts still have leftovers of VMs that moved to other hosts");
     }
 }

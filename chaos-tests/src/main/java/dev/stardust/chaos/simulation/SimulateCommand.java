@@ -11,17 +11,19 @@ import java.util.stream.LongStream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code stardust simulate}. */
+/** Implements {@code stardust simulate}, which runs deterministic cluster simulations with random faults. */
 @Command(
         name = "simulate",
         mixinStandardHelpOptions = true,
+        footerHeading = "%nExample:%n",
+        footer = "  ./stardust simulate --first 42 --seeds 1",
         description =
-                "Runs leases, fences, failovers and copies of volumes and chunks under seeded faults; then finds planted bugs.")
+                "Simulate leases, fencing, failover and replication under random faults, and check safety" + " invariants. Then verify that the simulation detects deliberately injected bugs.")
 public final class SimulateCommand implements Callable<Integer> {
-    @Option(names = "--seeds", paramLabel = "N", description = "so many histories (default 1000)")
+    @Option(names = "--seeds", paramLabel = "N", description = "Run N simulations, with consecutive seeds (default: 1000).")
     private int seeds = 1_000;
 
-    @Option(names = "--first", paramLabel = "SEED", description = "the first of them (default 1)")
+    @Option(names = "--first", paramLabel = "SEED", description = "Start with this seed (default: 1).")
     private long first = 1;
 
     /** The first history of the first thousand in which that bug shows. */
@@ -47,7 +49,7 @@ public final class SimulateCommand implements Callable<Integer> {
         broken.forEach(history -> System.out.println("seed " + history.seed() + ": " + history.breach()));
         System.out.printf(
                 Locale.ROOT,
-                "%,d histories, %,d steps, %,d failovers, %,d hosts gone, %,d chunks copied in %d s: %d broke an invariant%n",
+                "%,d simulations, %,d steps, %,d failovers, %,d hosts removed, %,d chunks copied in %d s:" + " %d violated an invariant%n",
                 seeds,
                 all.stream().mapToLong(History::steps).sum(),
                 all.stream().mapToLong(History::failovers).sum(),
@@ -59,9 +61,7 @@ public final class SimulateCommand implements Callable<Integer> {
         for (Bug bug : EnumSet.complementOf(EnumSet.of(Bug.NONE))) {
             Optional<History> shown = finds(bug);
             found &= shown.isPresent();
-            System.out.println("planted " + bug + ": "
-                    + shown.map(history -> "seed " + history.seed() + ", " + history.breach())
-                            .orElse("NOT FOUND"));
+            System.out.println("injected bug " + bug + ": " + shown.map(history -> "detected with seed " + history.seed() + ", " + history.breach()).orElse("NOT FOUND"));
         }
         return broken.isEmpty() && found ? 0 : ToolException.INTERNAL;
     }

@@ -33,7 +33,10 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
-/** A host: the product's state machines of leases, fences, guards and failovers, in shells that do what the node's do. */
+/**
+ * A simulated host. It drives the real state machines for leases, fencing, VM guards and failover, with simulated I/O
+ * in place of a node's.
+ */
 final class SimulatedHost {
     private static final long TICK_NS = 400 * World.MS;
     private static final long PATIENCE_NS = 20_000 * World.MS;
@@ -74,7 +77,7 @@ final class SimulatedHost {
     private boolean deaf;
     private boolean gone;
 
-    /** A guest that counts, and flushes each number to its volume. */
+    /** A simulated guest that increments a counter and flushes each value to its volume. */
     static final class Guest {
         final long epoch;
         long count;

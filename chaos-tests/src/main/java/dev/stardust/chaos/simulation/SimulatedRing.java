@@ -19,8 +19,9 @@ import java.util.TreeMap;
 import java.util.stream.IntStream;
 
 /**
- * The ring of chunks while hosts join, leave, are removed and lose their disks. Each chunk has two copies, so only one disk is lost at a
- * time: the next once its host is removed and {@code cluster status} has all copies in place. Then no chunk may ever be lost.
+ * Simulates the chunk store's hash ring while hosts join, leave, are removed and lose their disks. No chunk may ever be
+ * lost. Each chunk has two replicas, so the simulation destroys another disk only after the previous host was removed
+ * and {@code cluster status} would report full replication.
  */
 final class SimulatedRing {
     private static final int COPIES = 2;
@@ -211,9 +212,8 @@ final class SimulatedRing {
     void atRest() {
         world.invariants.require(
                 areCopiesInPlace(),
-                () -> "copies are not in place, though all is well: "
-                        + new TreeMap<>(world.picture().all(Kind.COPIES)));
-        requireCopies(COPIES, " lacks a copy, though all are said to be in place");
+                () -> "chunk replication is incomplete, although all faults have ended: " + new TreeMap<>(world.picture().all(Kind.COPIES)));
+        requireCopies(COPIES, " lacks a replica, although replication is reported as complete");
     }
 
     private void requireCopies(int least, String otherwise) {

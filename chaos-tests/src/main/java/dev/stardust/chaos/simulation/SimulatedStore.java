@@ -21,7 +21,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-/** A host's chunks, which are numbers. It gives copies of them and leaves as {@code CopyKeeper} and {@link Departures} do, by their decisions. */
+/**
+ * The chunk store of a simulated host, in which chunks are just numbers. It replicates chunks and leaves the cluster
+ * with the same decision logic as {@code CopyKeeper} and {@link Departures}.
+ */
 final class SimulatedStore {
     private static final long LOOK_NS = 2_000 * World.MS;
     private static final long PATIENCE_NS = 20_000 * World.MS;

@@ -21,7 +21,10 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-/** Time, the network and a registry whose log is one: Raft itself is tested apart. Times are nanoseconds. */
+/**
+ * The discrete-event simulator: it provides the clock, the network and the cluster state. The cluster state is a single
+ * log, because Raft is tested separately. Times are in nanoseconds.
+ */
 final class World implements Registry {
     static final long MS = 1_000_000;
 

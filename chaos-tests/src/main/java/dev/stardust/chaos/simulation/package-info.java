@@ -1,2 +1,5 @@
-/** Clusters that are only their decisions, under seeded histories of faults. */
+/**
+ * Simulates clusters deterministically under random faults. The real decision logic runs against a simulated clock,
+ * network and disks, and a seed reproduces each run.
+ */
 package dev.stardust.chaos.simulation;

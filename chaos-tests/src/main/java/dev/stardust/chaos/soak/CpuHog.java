@@ -5,7 +5,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Processes that do nothing but use a CPU each. */
+/** Generates CPU load with processes that each run a busy loop. */
 final class CpuHog implements AutoCloseable {
     private final List<Process> loops = new ArrayList<>();
 

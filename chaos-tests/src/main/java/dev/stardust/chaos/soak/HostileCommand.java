@@ -17,11 +17,16 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** The drivers are tests of hypervisor-native: they reach into its transports, so they run in a JVM of their own. */
+/**
+ * Implements {@code stardust soak hostile}, which fuzzes the virtio devices. The fuzzing drivers are test classes of
+ * hypervisor-native that use its internals, so they run in a separate JVM.
+ */
 @Command(
         name = "hostile",
         mixinStandardHelpOptions = true,
-        description = "Drivers that do anything at all to each virtio device.")
+        footerHeading = "%nExample:%n",
+        footer = "  ./stardust soak hostile --steps 100000",
+        description = "Fuzz every virtio device with a guest driver that sends random and invalid requests.")
 final class HostileCommand implements Callable<Integer> {
     private static final String MAIN = "dev.stardust.hypervisor.virtio.HostileSoak";
     private static final int TIMEOUT_S = 6 * 3600;
@@ -30,10 +35,10 @@ final class HostileCommand implements Callable<Integer> {
             names = "--steps",
             paramLabel = "N",
             defaultValue = "1000000",
-            description = "register accesses and chains a device (default 1000000)")
+            description = "Send N register accesses and descriptor chains to each device (default: 1000000).")
     private long steps;
 
-    @Option(names = "--seed", paramLabel = "SEED", description = "repeats what the drivers of a run did")
+    @Option(names = "--seed", paramLabel = "SEED", description = "Reuse the seed of an earlier run to repeat its requests (default: random).")
     private Long seed;
 
     @Spec
@@ -53,18 +58,13 @@ final class HostileCommand implements Callable<Integer> {
                 "./stardust soak hostile --steps " + steps + " --seed " + used,
                 System.out);
         report.add(machine);
-        report.add("Each device is driven by a driver that does anything at all: registers and configuration at any"
-                + " offset and of any width, status walks, features by chance, chains that loop, point anywhere, are"
-                + " huge or are changed by another thread while they are served, on all its queues, pauses and restores"
-                + " in between. RAM starts as zeros or as a base, between canaries. Every 200 steps the canaries must"
-                + " be alive, every stop of the device must be one of the faults that name what the driver did, and"
-                + " after a reset the device must serve a good request.");
+        report.add("A fuzzing driver exercises each device. It accesses registers and configuration at any" + " offset and width, and sets random status values and features. On all queues it submits" + " descriptor chains that loop, point anywhere, are huge, or are modified by another thread" + " while the device processes them. The device is paused and restored in between. Guest RAM" + " starts as zeros or from a base, and is surrounded by canaries. Every 200 steps the test" + " checks that the canaries are intact, that the device stopped only with a fault that names" + " the driver's mistake, and that it serves a valid request after a reset.");
         report.add(results.devices());
-        report.add("Faults, by what the driver did (numbers as #):");
+        report.add("Device faults by cause (numbers are shown as #):");
         report.add(results.faults());
         report.add(
                 results.wrong().isEmpty()
-                        ? "Nothing else happened."
+                        ? "No problems were found."
                         : "Wrong:\n\n- " + String.join("\n- ", results.wrong()));
         report.write(Report.home());
         return results.wrong().isEmpty() ? 0 : ToolException.INTERNAL;
@@ -74,7 +74,7 @@ final class HostileCommand implements Callable<Integer> {
         Path tests = Report.home().resolve("hypervisor-native/target/test-classes");
         if (!Files.isDirectory(tests)) {
             throw new ToolException(
-                    ToolException.REFUSED, tests + " is not there: build the tests by mvn -DskipTests package");
+                    ToolException.REFUSED, "the test classes in " + tests + " are missing. Build them with 'mvn -DskipTests package'");
         }
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());

@@ -10,11 +10,11 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * What the hostile drivers printed: a line a device, then one for each kind of its faults; or that it went wrong.
+ * The parsed output of the virtio fuzzer.
  *
- * @param devices a row a device
- * @param faults a row a kind of fault, of all devices
- * @param wrong what went wrong
+ * @param devices one row per device
+ * @param faults one row per kind of device fault, summed over all devices
+ * @param wrong the failed checks
  */
 record HostileResults(ReportTable devices, ReportTable faults, List<String> wrong) {
     private static final Pattern DEVICE = Pattern.compile("device=(.+) accesses=(\\d+) chains=(\\d+) answers=(\\d+)"
@@ -46,7 +46,7 @@ record HostileResults(ReportTable devices, ReportTable faults, List<String> wron
             }
         }
         if (!found && wrong.isEmpty()) {
-            throw new ToolException(ToolException.INTERNAL, "no device in: " + output.strip());
+            throw new ToolException(ToolException.INTERNAL, "the fuzzer printed no result for any device: " + output.strip());
         }
         ReportTable faults = new ReportTable("fault", "times");
         kinds.forEach((kind, times) -> faults.row(kind, Long.toString(times)));

@@ -25,17 +25,20 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
+/** Implements {@code stardust soak kills}, which kills nodes during live migrations and checks recovery. */
 @Command(
         name = "kills",
         mixinStandardHelpOptions = true,
-        description = "Source, target and leader killed in the middle of migrations, as node process and as host.")
+        footerHeading = "%nExample:%n",
+        footer = "  ./stardust soak kills --times 2",
+        description = "Kill the source, the target or the leader during live migrations, and check that the" + " cluster recovers. Kills both the node process alone and the node with its workers.")
 final class KillsCommand implements Callable<Integer> {
     private static final int NODES = 3;
 
-    @Option(names = "--times", paramLabel = "N", defaultValue = "10", description = "each kill so often (default 10)")
+    @Option(names = "--times", paramLabel = "N", defaultValue = "10", description = "Repeat each kind of kill N times (default: 10).")
     private int times;
 
-    @Option(names = "--seed", paramLabel = "SEED", description = "repeats the points of the kills of a run")
+    @Option(names = "--seed", paramLabel = "SEED", description = "Reuse the seed of an earlier run to repeat the timing of its kills (default: random).")
     private Long seed;
 
     @Spec
@@ -81,17 +84,11 @@ final class KillsCommand implements Callable<Integer> {
     private static Report report(long used, String machine, long copyMs, int turns, List<KillResult> results) {
         Report report = new Report(
                 "soak-kills",
-                "Kills in the middle of migrations",
+                "Kills during live migrations",
                 "./stardust soak kills --times " + turns + " --seed " + used,
                 System.out);
         report.add(machine);
-        report.add("Three nodes on this machine. A VM of 256 MiB, 128 filled, 32 more rewritten at 60 MiB/s, writes"
-                + " to its disk and is migrated; copying takes " + copyMs + " ms when nobody is killed. In the middle,"
-                + " at a random point (two in five within 60 ms of the pause, around the commit), somebody is killed"
-                + " by SIGKILL and started again at once; 30 s later at most all"
-                + " must be right: one owner that all nodes agree on, at most one guest inside KVM_RUN at any sample"
-                + " (every 5 ms), heartbeats without a gap or a twin, no error found by the guest, no vCPU thread or"
-                + " file elsewhere, nothing paused, and no VM lost of which a complete copy survived.");
+        report.add("Three nodes run on this machine. A VM with 256 MiB fills 128 MiB, rewrites another 32 MiB" + " at 60 MiB/s and writes to its disk while it migrates. Without a kill, copying takes " + copyMs + " ms. At a random point, the source, the target or the leader is killed with SIGKILL and" + " restarted immediately. Two in five kills fall within 60 ms of the pause, around the" + " commit. Within 30 s, all nodes must agree on the VM's host, no other host may have a vCPU" + " thread or file of the VM, and the VM must not be paused. No sample (one every 5 ms) may" + " find two guests inside KVM_RUN. No heartbeat may be missing or repeated, and the guest" + " must report no error. A VM may be lost only if no complete copy survived.");
         tell(report, results);
         return report;
     }
@@ -103,7 +100,7 @@ final class KillsCommand implements Callable<Integer> {
                 "moved",
                 "stayed",
                 "taken back",
-                "lost, as it must",
+                "lost unavoidably",
                 "settled after, worst",
                 "wrong");
         for (Victim victim : Victim.values()) {
@@ -129,7 +126,7 @@ final class KillsCommand implements Callable<Integer> {
                 .filter(r -> !r.wrong().isEmpty())
                 .map(r -> "- " + r.plan() + ": " + r.outcome() + ": " + String.join("; ", r.wrong()))
                 .toList();
-        report.add(wrong.isEmpty() ? "All was right." : "Wrong:\n\n" + String.join("\n", wrong));
+        report.add(wrong.isEmpty() ? "All checks passed." : "Wrong:\n\n" + String.join("\n", wrong));
     }
 
     private static String count(List<KillResult> results, String outcome) {

@@ -24,6 +24,8 @@ import picocli.CommandLine.Option;
 @Command(
         name = "kvm",
         mixinStandardHelpOptions = true,
+        footerHeading = "%nExample:%n",
+        footer = "  ./stardust soak kvm --steps restore,clone",
         description = "Run Linux guests on Stardust's own VMM in a lab machine, through real nodes and the CLI.")
 final class KvmCommand implements Callable<Integer> {
     /** The lab's emulated CPU breaks a guest now and then, so a step that fails is tried again in a new lab. */

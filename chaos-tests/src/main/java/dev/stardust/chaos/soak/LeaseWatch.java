@@ -5,7 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/** Looks for leases that ended: in what the cluster says of its hosts, and in the nodes' logs. */
+/** Detects expired host leases in the cluster's host list and in the nodes' logs. */
 final class LeaseWatch {
     private static final Pattern ENDED = Pattern.compile("lease \\S+ ended|has ended the lease|was taken for dead");
     private static final Pattern LATE = Pattern.compile("a renewal of \\S+ is not confirmed");
@@ -29,7 +29,7 @@ final class LeaseWatch {
             if (state.equals("alive")) {
                 alive++;
             } else {
-                seen.add(askedNode + " says that " + host.path("name").asText() + " is " + state);
+                seen.add(askedNode + " reports that " + host.path("name").asText() + " is " + state);
             }
         }
         if (alive != hosts && answer.size() != hosts) {

@@ -28,10 +28,13 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
+/** Implements {@code stardust soak leases}, which checks that healthy hosts never lose their leases. */
 @Command(
         name = "leases",
         mixinStandardHelpOptions = true,
-        description = "Three idle nodes with an idle VM each, the second half under full CPU: no lease may end.")
+        footerHeading = "%nExample:%n",
+        footer = "  ./stardust soak leases --minutes 30",
+        description = "Check that no host lease expires in an idle three-node cluster. The second half of the run" + " adds CPU load.")
 final class LeasesCommand implements Callable<Integer> {
     private static final int NODES = 3;
     private static final int START_TIMEOUT_MS = 180_000;
@@ -39,7 +42,7 @@ final class LeasesCommand implements Callable<Integer> {
     private static final int SETTLE_MS = 10_000;
     private static final int HOGS = 2;
 
-    @Option(names = "--minutes", paramLabel = "N", defaultValue = "10", description = "how long (default 10)")
+    @Option(names = "--minutes", paramLabel = "N", defaultValue = "10", description = "Run for N minutes (default: 10).")
     private int minutes;
 
     @Spec
@@ -47,10 +50,10 @@ final class LeasesCommand implements Callable<Integer> {
 
     private final LeaseWatch watch = new LeaseWatch(NODES);
 
-    /** One process of the cluster. */
+    /** A node or worker process whose resource use is measured. */
     private record Watched(String name, int pid) {}
 
-    /** What a process used in a half: share of one CPU in percent, memory at its end. */
+    /** The resource use of a process in one half of the run: CPU in percent of one core, and memory at the end. */
     private record Use(double cpuPercent, long pssKib) {}
 
     @Override
@@ -90,14 +93,11 @@ final class LeasesCommand implements Callable<Integer> {
         Map<String, Use> busy = watchFor(cluster, processes, halfMs);
         hog.close();
 
-        report.add("Three nodes on this machine, one cluster, an idle VM (32 MiB) in its worker on each. The first "
-                + minutes / 2.0 + " minutes nothing else runs by our doing; the other " + minutes / 2.0 + " " + HOGS
-                + " busy loops do.");
+        report.add("Three nodes form one cluster on this machine, and each runs an idle VM (32 MiB) in a" + " worker. The test adds no load for the first " + minutes / 2.0 + " minutes. For the other " + minutes / 2.0 + " minutes, it runs " + HOGS + " busy loops.");
         report.add(uses(idle, busy));
         List<String> wrong = wrong(cluster);
-        report.add(wrong.isEmpty() ? "No lease ended." : "Wrong:\n\n- " + String.join("\n- ", wrong));
-        report.add("Hosts asked for " + watch.looks() + " times, " + watch.notAnswered() + " times without an answer; "
-                + late(cluster) + " renewals were not confirmed at the first try.");
+        report.add(wrong.isEmpty() ? "No lease expired." : "Wrong:\n\n- " + String.join("\n- ", wrong));
+        report.add("The host list was requested " + watch.looks() + " times, and " + watch.notAnswered() + " requests got no response. " + late(cluster) + " lease renewals were not confirmed on the first attempt.");
         return wrong;
     }
 
@@ -109,7 +109,7 @@ final class LeasesCommand implements Callable<Integer> {
                 api.post("/vms", Map.of("name", vm, "memory", "32MiB", "args", "rate_mibs=0", "host", member.name())),
                 vm,
                 state -> {});
-        LocalCluster.await(vm + " works", START_TIMEOUT_MS, () -> GuestLog.read(member.serialLog(vm))
+        LocalCluster.await(vm + " prints a heartbeat", START_TIMEOUT_MS, () -> GuestLog.read(member.serialLog(vm))
                 .last()
                 .isPresent());
     }
@@ -172,7 +172,7 @@ final class LeasesCommand implements Callable<Integer> {
             LeaseWatch.ended(log(member)).forEach(l -> wrong.add(member.name() + " logged: " + l));
             if (LocalCluster.nodeProcesses(member).size() != 1
                     || LocalCluster.workerProcesses(member).isEmpty()) {
-                wrong.add(member.name() + " has lost a process");
+                wrong.add("the node process or the worker of " + member.name() + " has exited");
             }
         }
         return wrong;

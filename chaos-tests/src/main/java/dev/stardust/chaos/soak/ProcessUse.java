@@ -5,7 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** What a process uses, as the kernel counts it. */
+/** Reads the memory use (PSS) of a process from {@code /proc}. */
 final class ProcessUse {
     private ProcessUse() {}
 

@@ -5,7 +5,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
 
-/** The soaks by name: picocli commands. */
+/** Lists the subcommands of {@code stardust soak}. */
 public final class Soaks {
     private Soaks() {}
 

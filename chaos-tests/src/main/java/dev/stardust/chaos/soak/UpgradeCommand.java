@@ -25,10 +25,13 @@ import java.util.function.UnaryOperator;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
+/** Implements {@code stardust soak upgrade}, which tests a rolling upgrade from older versions. */
 @Command(
         name = "upgrade",
         mixinStandardHelpOptions = true,
-        description = "Hosts of an older version are upgraded one after the other, and their guests run on.")
+        footerHeading = "%nExample:%n",
+        footer = "  ./stardust soak upgrade --only 99c1a1f",
+        description = "Test a rolling upgrade from older versions of Stardust, and check that the guests keep" + " running.")
 final class UpgradeCommand implements Callable<Integer> {
     private static final int START_MS = 180_000;
     private static final int BEAT_MS = 30_000;
@@ -143,22 +146,22 @@ final class UpgradeCommand implements Callable<Integer> {
         runGuest(first, "one", first);
         runGuest(first, "two", second);
 
-        Member secondNow = step("node-2 is upgraded, an older node leads", () -> replace(second, "two"));
-        step("a node of today and the older leader", () -> workTogether(secondNow, first));
+        Member secondNow = step("upgrade node-2 while an old node is the leader", () -> replace(second, "two"));
+        step("an upgraded node works with the old leader", () -> workTogether(secondNow, first));
         Member third = start("node-3", ports + 20, older);
-        step("an older node joins at one of today", () -> join(third, secondNow));
+        step("an old node joins through an upgraded node", () -> join(third, secondNow));
         long uptimeS = uptimeS(first);
-        Member firstNow = step("node-1 is upgraded", () -> replace(first, "one"));
-        require(uptimeS(firstNow) > uptimeS, "the Linux guest did not run on");
-        step("nodes of today and the last older one", () -> workTogether(firstNow, third));
+        Member firstNow = step("upgrade node-1", () -> replace(first, "one"));
+        require(uptimeS(firstNow) > uptimeS, "the Linux guest did not keep running during the upgrade");
+        step("upgraded nodes work with the last old node", () -> workTogether(firstNow, third));
         runGuest(third, "three", third);
-        Member thirdNow = step("node-3 is upgraded", () -> replace(third, "three"));
+        Member thirdNow = step("upgrade node-3", () -> replace(third, "three"));
         run(thirdNow, "stop", "three");
         run(thirdNow, "start", "three");
-        step("nodes of today alone", () -> workTogether(firstNow, thirdNow));
-        step("a snapshot of the guest that an older worker still runs", () -> {
+        step("all nodes are upgraded and work together", () -> workTogether(firstNow, thirdNow));
+        step("snapshot a guest that still runs in an old worker", () -> {
             run(firstNow, "snapshot", "create", LINUX);
-            require(uptimeS(firstNow) > uptimeS, "the Linux guest did not run on");
+            require(uptimeS(firstNow) > uptimeS, "the Linux guest did not keep running after the snapshot");
             return firstNow;
         });
     }
@@ -197,7 +200,7 @@ final class UpgradeCommand implements Callable<Integer> {
     /** Ends a node's process and starts one of today on its data; that guest of it must not notice. */
     private Member replace(Member member, String vm) throws IOException {
         List<GuestThread> threads = GuestThread.of(member.data(), vm);
-        require(threads.size() == 1, vm + " has " + threads.size() + " guests");
+        require(threads.size() == 1, vm + " should have one vCPU thread, but has " + threads.size());
         long beats = beats(member, vm);
         for (Found node : LocalCluster.nodeProcesses(member)) {
             ProcessHandle.of(node.pid()).ifPresent(process -> {
@@ -210,10 +213,10 @@ final class UpgradeCommand implements Callable<Integer> {
         versions.put(member.name(), today);
         cluster.start(now);
         cluster.awaitState(now, "member", START_MS);
-        LocalCluster.await(vm + " is known", START_MS, () -> run(now, "ps").matches("(?s).*\\b" + vm + " +running.*"));
-        require(GuestThread.of(member.data(), vm).equals(threads), vm + " has another guest than before");
-        LocalCluster.await(vm + " runs on", BEAT_MS, () -> beats(member, vm) > beats + 1);
-        require(GuestLog.read(member.serialLog(vm)).complaints().isEmpty(), vm + " complains");
+        LocalCluster.await("the upgraded node lists " + vm + " as running", START_MS, () -> run(now, "ps").matches("(?s).*\\b" + vm + " +running.*"));
+        require(GuestThread.of(member.data(), vm).equals(threads), vm + " was restarted by the upgrade: its vCPU thread changed");
+        LocalCluster.await(vm + " prints more heartbeats", BEAT_MS, () -> beats(member, vm) > beats + 1);
+        require(GuestLog.read(member.serialLog(vm)).complaints().isEmpty(), vm + " reported errors in its serial log");
         return now;
     }
 

@@ -10,9 +10,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A built version of the program, whose nodes and commands can be started beside those of others.
+ * A built checkout of Stardust. Tests use it to run the nodes and CLI of different versions side by side.
  *
- * @param home the folder of its sources, which it is built in
+ * @param home the checkout's directory
  */
 public record Version(Path home, String classPath) {
     /** The oldest commit whose users have a promise. */

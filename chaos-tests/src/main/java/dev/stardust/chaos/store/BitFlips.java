@@ -15,14 +15,17 @@ import java.util.List;
 import java.util.Random;
 import java.util.stream.Stream;
 
-/** Flips one bit of a store's files, looks whether it is noticed, and flips it back; again and again. */
+/**
+ * Tests corruption detection in a chunk store. Each round flips one random bit in the store's files, checks whether the
+ * store notices, and restores the bit.
+ */
 final class BitFlips {
     private static final int IMAGES = 8;
 
     private final Path folder;
     private final Random random;
 
-    /** What became of a flip. */
+    /** The effect of one flipped bit. */
     enum Outcome {
         /** A scrub, the opening or the list of images tells of it. */
         TOLD,
@@ -106,7 +109,7 @@ final class BitFlips {
                 boolean same = Arrays.equals(TestImage.content(i), Files.readAllBytes(out));
                 Files.delete(out);
                 if (!same) {
-                    throw new IllegalStateException("a flipped bit of " + where + " was not noticed");
+                    throw new IllegalStateException("the store did not detect a flipped bit in " + where);
                 }
             }
             return Outcome.HARMLESS;

@@ -11,7 +11,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 
-/** Kills a {@link StoreLoad} by SIGKILL, again and again, and looks at its store each time. */
+/**
+ * Tests crash recovery of a chunk store. Each round kills a {@link StoreLoad} process with SIGKILL and verifies the
+ * store.
+ */
 final class KillRounds {
     private static final int MOST_OPERATIONS = 40;
     private static final int LONGEST_DELAY_MS = 60;
@@ -46,7 +49,7 @@ final class KillRounds {
                 }
             }
             if (!killed) {
-                return List.of("the workload ended by itself with code " + process.waitFor());
+                return List.of("the workload exited with code " + process.waitFor() + " before it was killed");
             }
         } finally {
             External.end(process);

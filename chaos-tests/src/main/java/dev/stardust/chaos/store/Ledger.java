@@ -15,7 +15,10 @@ import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** What a {@link StoreLoad} has acknowledged, and whether its store keeps it. */
+/**
+ * Records the operations that a {@link StoreLoad} process has acknowledged, and verifies after a crash that the store
+ * reflects them.
+ */
 final class Ledger {
     private static final Pattern LINE = Pattern.compile("store: (begin|done) (import|remove) ([0-9]{1,9})");
     private static final String COLLECTED = "store: collected";
@@ -85,7 +88,7 @@ final class Ledger {
             // Segments with little that is dead stay, and what is dead in them.
             long left = store.collect(true).freedBytes();
             if (left > 0) {
-                wrong.add(left + " bytes could be freed after a collection");
+                wrong.add(left + " bytes of garbage remained after a garbage collection");
             }
             ScrubResult scrub = store.scrub(0, null);
             if (!scrub.report().damages().isEmpty() || scrub.lost()) {
@@ -94,7 +97,7 @@ final class Ledger {
             verifyContent(store, work, wrong);
             volumes.verify(store, wrong);
         } catch (IOException e) {
-            wrong.add("the store: " + e);
+            wrong.add("cannot verify the store: " + e);
         }
         return wrong;
     }
@@ -108,12 +111,12 @@ final class Ledger {
         }
         for (int number : there) {
             if (!found.contains(number)) {
-                wrong.add("image " + number + " was acknowledged and is gone");
+                wrong.add("image " + number + " is missing, although its import was acknowledged");
             }
         }
         for (int number : found) {
             if (!there.contains(number) && !unknown.contains(number)) {
-                wrong.add("image " + number + " was removed and is there");
+                wrong.add("image " + number + " still exists, although its removal was acknowledged");
             }
         }
         there.clear();
@@ -127,7 +130,7 @@ final class Ledger {
             try {
                 store.export(TestImage.name(number), file, Progress.NONE);
                 if (!java.util.Arrays.equals(TestImage.content(number), Files.readAllBytes(file))) {
-                    wrong.add("image " + number + " has other bytes");
+                    wrong.add("image " + number + " has wrong content");
                 }
             } catch (IOException e) {
                 wrong.add("image " + number + ": " + e.getMessage());

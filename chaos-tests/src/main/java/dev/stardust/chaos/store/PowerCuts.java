@@ -8,7 +8,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
 
-/** Switches a machine off in which a {@link StoreLoad} runs, again and again, and looks at its store each time. */
+/**
+ * Tests a chunk store against power loss. Each round kills the lab machine in which a {@link StoreLoad} runs and
+ * verifies the store.
+ */
 final class PowerCuts implements AutoCloseable {
     private static final int MOST_OPERATIONS = 20;
 

@@ -15,8 +15,9 @@ import java.util.List;
 import java.util.Random;
 
 /**
- * A local store that imports images, removes them, writes to a volume ({@link VolumeWork}), and collects beside that, until it is killed. What it begins and what is
- * done it says in lines that a {@link Ledger} reads. Segments are small, so that there is much to move.
+ * The workload for chunk store crash tests. Until it is killed, it imports and removes images, writes to a volume
+ * ({@link VolumeWork}) and collects garbage concurrently. It prints the start and end of each operation for a {@link
+ * Ledger}. Segments are small, so that compaction runs often.
  */
 public final class StoreLoad {
     /** Bytes of a segment. */

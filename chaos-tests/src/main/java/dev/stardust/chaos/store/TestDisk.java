@@ -5,7 +5,10 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
 
-/** A disk of blocks whose content follows from which version of it was the last that wrote them. */
+/**
+ * Generates deterministic disk writes for crash tests. A version number determines which blocks are written and what
+ * they contain.
+ */
 final class TestDisk {
     static final int BLOCK_BYTES = 4096;
     static final int BLOCKS = 512;

@@ -2,7 +2,10 @@ package dev.stardust.chaos.store;
 
 import java.util.Random;
 
-/** Disk images that follow from a number: parts that others have too, parts of their own, half of which compress, holes. */
+/**
+ * Generates deterministic disk images from a number. Each image mixes data shared with other images, unique data and
+ * holes. About half of the data is compressible.
+ */
 final class TestImage {
     private static final String NAME = "image-";
     private static final int PART_BYTES = 48 << 10;

@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import jnr.constants.platform.OpenFlags;
 
-/** A segment file whose syncs do nothing: a store with that mistake must be found out. */
+/** A segment file whose sync does nothing. It proves that the power-cut test detects a store that fails to sync. */
 public final class UnsyncedFile extends NativeFile {
     /** Opens segments so. */
     public static final FileOpener OPENER = new FileOpener() {

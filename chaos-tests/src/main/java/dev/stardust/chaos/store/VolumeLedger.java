@@ -15,7 +15,10 @@ import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** What a {@link VolumeWork} has acknowledged, and whether the volumes have it. */
+/**
+ * Records the volume operations that a {@link VolumeWork} has acknowledged, and verifies after a crash that the volumes
+ * reflect them.
+ */
 final class VolumeLedger {
     private static final Pattern LINE = Pattern.compile("store: (begin|done) (write|clone|drop) ([0-9]{1,18})");
 
@@ -83,18 +86,18 @@ final class VolumeLedger {
             if (name.equals(VolumeWork.DISK)) {
                 verifyDisk(store, wrong);
             } else if (!clones.containsKey(clone)) {
-                wrong.add("volume " + name + " was removed and is there");
+                wrong.add("volume " + name + " still exists, although its removal was acknowledged");
             } else {
                 found.add(clone);
                 long[] versions = versions(store, name, wrong);
                 if (!Arrays.equals(versions, clones.get(clone))) {
-                    wrong.add("volume " + name + " has other bytes");
+                    wrong.add("volume " + name + " has wrong content");
                 }
             }
         }
         for (int clone : clones.keySet()) {
             if (!found.contains(clone) && !unknown.contains(clone)) {
-                wrong.add("clone " + clone + " was acknowledged and is gone");
+                wrong.add("clone " + clone + " is missing, although its creation was acknowledged");
             }
         }
         clones.keySet().retainAll(found);
@@ -108,11 +111,11 @@ final class VolumeLedger {
         List<String> blocks = new ArrayList<>();
         for (int b = 0; b < versions.length; b++) {
             if (versions[b] != disk[b] && !(perhaps.contains(b) && versions[b] == begun)) {
-                blocks.add(b + " has version " + versions[b] + ", acknowledged was " + disk[b]);
+                blocks.add(b + " has version " + versions[b] + ", but version " + disk[b] + " was acknowledged");
             }
         }
         if (!blocks.isEmpty()) {
-            wrong.add("blocks of the disk: " + blocks);
+            wrong.add("wrong disk blocks: " + blocks);
         }
         disk = versions;
     }
@@ -126,7 +129,7 @@ final class VolumeLedger {
                 byte[] content = block.toByteArray();
                 versions[b] = TestDisk.version(content);
                 if (!Arrays.equals(content, TestDisk.content(b, versions[b]))) {
-                    wrong.add("block " + b + " of volume " + name + " is what nobody wrote");
+                    wrong.add("block " + b + " of volume " + name + " contains data that was never written");
                 }
             }
         }

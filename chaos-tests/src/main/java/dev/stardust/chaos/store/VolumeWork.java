@@ -15,7 +15,10 @@ import java.util.Random;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Consumer;
 
-/** Writes to a volume of a store, version by version, clones and seals it, and deduplicates beside that. */
+/**
+ * The volume workload for chunk store crash tests. It writes numbered versions to a volume, clones and seals it, and
+ * deduplicates it concurrently.
+ */
 final class VolumeWork {
     static final String DISK = "disk";
 

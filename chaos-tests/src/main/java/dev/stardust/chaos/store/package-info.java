@@ -1,2 +1,5 @@
-/** A chunk store at work that may be killed at any moment, and what must then be true of it. */
+/**
+ * Tests that the chunk store keeps acknowledged data through process kills and power cuts, and that it detects flipped
+ * bits.
+ */
 package dev.stardust.chaos.store;

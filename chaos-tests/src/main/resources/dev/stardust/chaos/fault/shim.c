@@ -1,4 +1,4 @@
-/* Preloaded into a node under test: shifts its wall clock and delays its syncs, as the file $STARDUST_SHIM says (Shim.java). */
+/* Preloaded into a node under test: shifts its wall clock and delays its syncs, as set in the file $STARDUST_SHIM (Shim.java). */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #define NAP_MS 10
-/* No machine has been up for 31 years: a later deadline is one of the wall clock. */
+/* No machine has been up for 31 years: a later deadline must be wall-clock time. */
 #define LONGEST_UPTIME_S 1000000000
 
 struct dials {
@@ -25,7 +25,7 @@ static void *(*real_dlsym)(void *, const char *);
 static int (*real_clock_gettime)(clockid_t, struct timespec *);
 static int (*real_timedwait)(pthread_cond_t *, pthread_mutex_t *, const struct timespec *);
 
-/* Also called by what another library's constructor may use before this one has run. */
+/* Also called from the wrappers, because another library's constructor may use them before this one has run. */
 __attribute__((constructor)) static void begin(void)
 {
 	if (dials)
@@ -39,7 +39,7 @@ __attribute__((constructor)) static void begin(void)
 	if (dials == MAP_FAILED || !real_dlsym || !real_clock_gettime || !real_timedwait)
 		abort();
 	close(fd);
-	unsetenv("LD_PRELOAD"); /* what the node confines may not open this library */
+	unsetenv("LD_PRELOAD"); /* confined child processes cannot open this library */
 }
 
 int clock_gettime(clockid_t clock, struct timespec *now)
@@ -70,7 +70,7 @@ int pthread_cond_timedwait(pthread_cond_t *restrict condition, pthread_mutex_t *
 	return real_timedwait(condition, mutex, &truly);
 }
 
-/* In naps, so that a disk that is well again lets go at once. */
+/* Sleeps in short steps, so that the sync returns as soon as the delay is switched off. */
 static int sync_late(long call, int fd)
 {
 	begin();
@@ -91,7 +91,7 @@ int fdatasync(int fd)
 	return sync_late(SYS_fdatasync, fd);
 }
 
-/* The chunk store asks libc's handle for its functions, which passes a preloaded library by. */
+/* The chunk store looks up functions on libc's handle, which would bypass a preloaded library. */
 void *dlsym(void *restrict library, const char *restrict name)
 {
 	begin();
@@ -99,5 +99,5 @@ void *dlsym(void *restrict library, const char *restrict name)
 		return fsync;
 	if (strcmp(name, "fdatasync") == 0)
 		return fdatasync;
-	return real_dlsym(library, name); /* a tail call with -O2: RTLD_NEXT goes by who called */
+	return real_dlsym(library, name); /* a tail call with -O2: RTLD_NEXT depends on the caller */
 }

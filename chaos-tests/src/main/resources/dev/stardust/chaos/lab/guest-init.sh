@@ -1,12 +1,12 @@
 #!/bin/busybox sh
-# Process 1 of a guest: says that it is up, runs the commands of the case that the kernel's command line names, powers off.
+# Init script of a lab guest. It reports the boot, runs the test case named on the kernel command line and powers off.
 /bin/busybox --install -s /bin
 mount -t proc proc /proc
 mount -t sysfs sys /sys
 mount -t devtmpfs dev /dev
 mount -t tmpfs tmp /tmp
 
-# Loads a module after those it needs.
+# Loads a module and its dependencies.
 load() {
 	for module in $(sed -n "s/^$1: //p" /m/needs); do
 		[ -e "/sys/module/$module" ] || insmod "/m/$module.ko" || echo "guest: cannot load $module"

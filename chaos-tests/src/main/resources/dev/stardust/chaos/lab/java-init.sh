@@ -1,5 +1,5 @@
 #!/bin/busybox sh
-# Process 1 of a lab machine that has the host's files: runs one JVM, whose pipes are a port of the machine, and powers off.
+# Init script of a lab machine that sees the host's files. It runs one JVM, with its I/O on a virtio port, and powers off.
 /bin/busybox --install -s /bin
 mount -t proc proc /proc
 mount -t sysfs sys /sys
@@ -9,7 +9,7 @@ while read -r module; do
 done </m/order
 ip link set lo up
 
-# What is written lies in memory and is gone afterwards: the host's files can only be read.
+# The host's files are read-only. Writes go to an overlay in memory and are discarded.
 mkdir -p /host /written /root
 mount -t 9p -o trans=virtio,version=9p2000.L,ro,cache=loose,msize=512000 host /host
 mount -t tmpfs -o size=50% written /written
@@ -26,18 +26,18 @@ mkdir /root/run/lab
 mount -t 9p -o trans=virtio,version=9p2000.L,msize=512000 job /root/run/lab
 echo "lab: up after $(cut -d' ' -f1 /proc/uptime) s"
 
-# Pipes between: a JVM cannot ask a port how much there is to read.
+# Relay through pipes, because a JVM cannot query how many bytes a virtio port has available.
 port=/dev/$(basename "$(dirname "$(grep -lx java /sys/class/virtio-ports/*/name)")")
 exec 3<>"$port"
 mkfifo /input
 {
 	cat <&3 >/input
-	sleep 30 # Who started the JVM is gone, or it has been told to end.
+	sleep 30 # The JVM's caller has exited, or has asked it to exit.
 	poweroff -f
 } &
 {
 	chroot /root bash /run/lab/command </input 2>/root/run/lab/errors 3>&-
 	echo $? >/root/run/lab/code
 } | cat >&3
-echo "lab: the JVM ended with $(cat /root/run/lab/code) after $(cut -d' ' -f1 /proc/uptime) s"
+echo "lab: the JVM exited with code $(cat /root/run/lab/code) after $(cut -d' ' -f1 /proc/uptime) s"
 poweroff -f

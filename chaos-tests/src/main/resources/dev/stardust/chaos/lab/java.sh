@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# A JVM in a lab machine: takes what `java` takes, with the same files, folder, input, output and exit code.
-# What it writes to files is lost. Made by `stardust test`; see docs/internals/testing.md.
+# Replaces `java`: runs the JVM in a lab machine with the same arguments, files, directory, I/O and exit code.
+# File writes are discarded. Installed by `stardust test`; see docs/internals/testing.md.
 set -uo pipefail
-# All of it ends with who started it.
+# Exit when the parent process exits.
 if [ -z "${STARDUST_LAB_TIED:-}" ]; then
   STARDUST_LAB_TIED=1 exec setpriv --pdeathsig KILL -- "$0" "$@"
 fi
@@ -10,7 +10,7 @@ lab=$(cd "$(dirname "$0")/.." && pwd)
 job=$(mktemp -d "$lab/job-XXXXXX")
 {
   printf 'cd %q && exec' "$PWD"
-  # Such a JVM starts slowly enough without its best compiler.
+  # The optimizing compiler would make the emulated start even slower.
   printf ' %q' "$(cat "$lab/java")" -XX:+UseSerialGC -XX:TieredStopAtLevel=1 "$@"
 } >"$job/command"
 escaped=${job//,/,,}
@@ -31,5 +31,5 @@ if [ -s "$job/code" ]; then
   rm -rf "$job"
   exit "$code"
 fi
-echo "stardust: the lab machine ended with $ended before its JVM did; see $job" >&2
+echo "stardust: the lab machine exited with code $ended before its JVM finished; see $job" >&2
 exit 1

@@ -1,5 +1,5 @@
 #!/bin/busybox sh
-# Process 1 of the lab machine: loads KVM and the disks' drivers, then runs the cases' program once and powers off.
+# Init script of the lab machine. It loads KVM and the disk drivers, runs the test cases once and powers off.
 /bin/busybox --install -s /bin
 mount -t proc proc /proc
 mount -t sysfs sys /sys
@@ -18,9 +18,9 @@ mount -t ext4 -o ro /dev/vda /base
 mount -t ext4 -o ro /dev/vdb /work
 ln -s /base/lib /lib64
 ln -s /base/lib /lib/x86_64-linux-gnu
-mkdir -p /etc/ld.so.conf.d # jnr-ffi looks into it
+mkdir -p /etc/ld.so.conf.d # jnr-ffi reads this directory
 ip link set lo up
-# dnsmasq gives up root for nobody, and looks for name servers.
+# dnsmasq switches to the user nobody and reads resolv.conf.
 echo 'nobody:x:65534:65534::/:' >/etc/passwd
 echo 'nogroup:x:65534:' >/etc/group
 : >/etc/resolv.conf
@@ -35,5 +35,5 @@ echo "lab: up after $(since_boot) s"
 cd /work || exit # the class path is relative to it
 # shellcheck disable=SC2086
 /base/jre/bin/java @/work/java.args $cases
-echo "lab: done after $(since_boot) s, the cases' program ended with $?"
+echo "lab: done after $(since_boot) s, the test runner exited with code $?"
 poweroff -f

@@ -1,5 +1,5 @@
 #!/bin/busybox sh
-# Process 1 of a guest whose root is a disk: writes files, syncs, powers off.
+# Init script of a guest with a root disk. It writes files, syncs and powers off.
 /bin/busybox --install -s /bin
 mount -t proc proc /proc
 mount -t devtmpfs dev /dev

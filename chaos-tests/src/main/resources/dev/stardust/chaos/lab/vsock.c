@@ -1,7 +1,7 @@
 /*
- * Sockets between guest and host, for the lab's guests.
- *   vsock talk PORT   connects to the host, sends what it reads and writes what comes back
- *   vsock echo PORT   takes one connection of the host and sends back what comes
+ * A vsock test client and echo server for lab guests.
+ *   vsock talk PORT   connects to the host, sends standard input and prints the response
+ *   vsock echo PORT   accepts one connection from the host and echoes its data
  */
 #include <errno.h>
 #include <poll.h>
@@ -30,7 +30,7 @@ static void put(int fd, const char *bytes, ssize_t count)
 	}
 }
 
-/* Both ways at once: whoever only sends fills the other's buffers and both stand still. */
+/* Sends and receives concurrently. Sending alone would fill the peer's buffers and deadlock. */
 static void talk(int socket)
 {
 	static char sending[4096], bytes[65536];

@@ -10,8 +10,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Four Debian images of 805 MB, ext4, kept for the next time: a minbase, b with python3, numpy and git, c with nginx, d is b
- * with some files more and two less.
+ * Builds and caches the four ext4 Debian images (805 MB each) of the store benchmark. Image a is minbase, b adds
+ * python3, numpy and git, c adds nginx, and d is b with some files added and two removed.
  */
 final class BenchImages {
     private static final String SUITE = "bookworm";

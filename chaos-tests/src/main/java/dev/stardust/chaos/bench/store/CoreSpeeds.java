@@ -15,7 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** How fast one core cuts, hashes and compresses what images hold. */
+/** Measures the single-core throughput of chunking, hashing and compression on disk image data. */
 final class CoreSpeeds {
     private static final int BYTES = 64 << 20;
     private static final int PAGE_BYTES = 4096;
@@ -43,11 +43,11 @@ final class CoreSpeeds {
         row(table, "BLAKE3, chunks of 32 KiB", () -> hash(CHUNK_BYTES));
         row(table, "BLAKE3, pages of 4 KiB, one by one", () -> hash(PAGE_BYTES));
         row(table, "BLAKE3, pages of RAM, side by side", this::hashPages);
-        row(table, "looking for zeros", this::zeros);
+        row(table, "zero detection", this::zeros);
         row(table, "zstd " + ChunkCodec.DEFAULT_LEVEL + ", chunks of 32 KiB", this::compress);
         report.add(table);
         if (sink == 0) {
-            throw new IllegalStateException("nothing was done"); // Also keeps the work from being left out.
+            throw new IllegalStateException("the measured operations produced no result"); // Also keeps the work from being left out.
         }
     }
 

@@ -19,7 +19,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 
-/** What the four images would take if they were cut into chunks of other sizes, or compressed more or less: ADRs 10 and 11. */
+/**
+ * Measures how chunk size and compression level affect the space that the four benchmark images need (ADRs 10 and 11).
+ */
 final class CutsPart {
     private static final int WINDOW_BYTES = 1 << 20;
     private static final int THREADS = Runtime.getRuntime().availableProcessors();
@@ -46,7 +48,7 @@ final class CutsPart {
         this.images = images;
     }
 
-    /** Counts what a store would keep. */
+    /** Counts the bytes that a chunk store would keep, without storing them. */
     private static final class Counter implements ChunkSink {
         private final Set<ChunkId> ids = ConcurrentHashMap.newKeySet();
         private final AtomicLong raw = new AtomicLong();

@@ -13,7 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** Very many clones of one image, each with writes of its own. */
+/** Measures the space used by many clones of one image, after each clone has received its own writes. */
 final class DensityPart {
     private static final String SIZE = "2500M";
     private static final long SIZE_BYTES = 2500L << 20;
@@ -61,9 +61,7 @@ final class DensityPart {
         Summary clone = Summary.of(cloned);
         report.add(String.format(
                 Locale.ROOT,
-                "%,d clones of a Debian image of %.0f MB, each with %.1f MB of random bytes written to places of its own: the store"
-                        + " takes %,.0f MB, the plain sum is %,.0f MB: %.2f %% less. A clone was made in %.2f ms (median; the"
-                        + " slowest %.2f ms), durably.",
+                "%,d clones of a Debian image of %.0f MB, each with %.1f MB of random bytes written at" + " random offsets: the store uses %,.0f MB, where full copies would use %,.0f MB. That saves" + " %.2f %%. Creating a clone durably took %.2f ms (median; slowest %.2f ms).",
                 clones,
                 SIZE_BYTES / MB,
                 writes.bytesEach() / MB,

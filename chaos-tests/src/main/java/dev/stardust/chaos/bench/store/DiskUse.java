@@ -5,7 +5,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 
-/** What a folder takes on the disk. */
+/** Measures the disk space that a directory uses. */
 final class DiskUse {
     private static final int TIMEOUT_S = 900;
 

@@ -17,7 +17,7 @@ import java.util.Random;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 
-/** A tree of very many small files, packed; beside it borg with the same tar. */
+/** Measures packing a tar archive of many small files into the chunk store, and compares it with borg. */
 final class FilesPart {
     private static final int MAX_BYTES = 2_000;
     private static final int FILES_A_FOLDER = 500;
@@ -61,9 +61,7 @@ final class FilesPart {
         double borgS = (System.nanoTime() - began) / S;
         report.add(String.format(
                 Locale.ROOT,
-                "%,d files of up to %,d bytes, %.0f MB in all, %.0f MB in blocks of 4 KiB of a file system, from one tar: %,d chunks"
-                        + " (one for %.0f files), %.0f MB stored, in %.1f s (%,.0f files/s, process start not counted). The last"
-                        + " file of the listing (%d bytes) is found in %.2f s. borg (zstd,3): %.0f MB, %.1f s.",
+                "%,d files of up to %,d bytes each (%.0f MB in total, or %.0f MB in 4 KiB file system" + " blocks) were imported from one tar. They became %,d chunks (one per %.0f files) and %.0f" + " MB of stored data, in %.1f s (%,.0f files/s, excluding process start). Looking up the" + " last file of the listing (%d bytes) took %.2f s. borg (zstd,3) needed %.0f MB and %.1f s.",
                 files,
                 MAX_BYTES,
                 bytes / MB,

@@ -10,7 +10,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Locale;
 
-/** A store of very many very small chunks: its index, its opening, its collection. */
+/** Measures index memory, opening time and garbage collection in a store with millions of tiny chunks. */
 final class IndexPart {
     private static final int CHUNK_BYTES = 8;
     private static final int LOOK_EVERY = 10_000;
@@ -64,10 +64,7 @@ final class IndexPart {
         }
         report.add(String.format(
                 Locale.ROOT,
-                "A store of %,d chunks of 8 bytes: put in %.0f s; at most %.1f bytes of index a chunk while it grew (from a tenth"
-                        + " of them on); opened in %.2f s; a collection that needs every second chunk took %.1f s, freed"
-                        + " %,d and moved %,d bytes. Its marks lie in the index, so that memory is the index's: %,.0f MB for"
-                        + " 100,000,000 chunks.",
+                "A store of %,d chunks of 8 bytes was filled in %.0f s. The index used at most %.1f bytes" + " per chunk while it grew (measured after the first tenth). Opening the store took %.2f s." + " A garbage collection that kept every second chunk took %.1f s, freed %,d bytes and moved" + " %,d. The collector keeps its marks in the index, so it needs no other memory: %,.0f MB" + " for 100,000,000 chunks.",
                 chunks,
                 putS,
                 most,

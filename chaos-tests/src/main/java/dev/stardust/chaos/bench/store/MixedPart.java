@@ -12,7 +12,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 
-/** Very many Debian images, each with another package installed, and clones of each with writes of their own. */
+/**
+ * Measures the space used by many Debian images that each have a different package installed, and by modified clones of
+ * them.
+ */
 final class MixedPart {
     private static final String SIZE = "2500M";
     private static final long SIZE_BYTES = 2500L << 20;
@@ -80,9 +83,7 @@ final class MixedPart {
         double sum = (double) count * (1 + CLONES_EACH) * SIZE_BYTES;
         report.add(String.format(
                 Locale.ROOT,
-                "%,d Debian images of %.0f MB, each with another package and all it needs installed (benchmarks/bases), %,.0f MB as"
-                        + " sparse files: the store takes %,.0f MB (unique %,.0f MB before compression), %.1f MB an image. %d clones"
-                        + " of each, with %.1f MB of random bytes each: %,.0f MB, the plain sum is %,.0f MB: %.2f %% less.",
+                "%,d Debian images of %.0f MB, each with a different package and its dependencies installed" + " (benchmarks/bases), use %,.0f MB as sparse files. The store uses %,.0f MB (%,.0f MB of" + " unique data before compression), or %.1f MB per image. With %d clones of each image, and" + " %.1f MB of random bytes written to each clone, the store uses %,.0f MB, where full copies" + " would use %,.0f MB. That saves %.2f %%.",
                 count,
                 SIZE_BYTES / MB,
                 inFiles / MB,

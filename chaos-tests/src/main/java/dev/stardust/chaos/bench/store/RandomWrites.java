@@ -6,7 +6,10 @@ import dev.stardust.chunk.volume.LayeredVolume;
 import java.io.IOException;
 import java.util.Random;
 
-/** Writes random bytes to random places of a volume, durably: what nothing can store in less. */
+/**
+ * Writes random bytes at random offsets of a volume and flushes them. Such data can be neither compressed nor
+ * deduplicated.
+ */
 final class RandomWrites {
     private static final int WRITE_BYTES = 64 << 10;
     private static final int BLOCK_BYTES = 4096;

@@ -9,7 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Our store in this process, which is warm: as in a node. */
+/** Benchmarks the chunk store inside this process. The JVM is already warm, as it is in a node. */
 final class ResidentTool implements StoreTool {
     private final Map<Path, LocalStore> open = new HashMap<>();
 

@@ -12,7 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** How fast a store with the four images is read from the disk and checked, by one thread. */
+/** Measures how fast one thread scrubs (reads and verifies) a store that holds the four benchmark images. */
 final class ScrubPart {
     private static final int WARM_UPS = 2;
     private static final int RUNS = 5;
@@ -43,12 +43,10 @@ final class ScrubPart {
             ScrubReport scrubbed = last[0];
             report.add(String.format(
                     Locale.ROOT,
-                    "A scrub of the four images, %s: %.2f s, %.2f s of CPU for %.0f MB from the disk, %.0f MB when decompressed, that"
-                            + " make %,.0f MB of images (%,.0f MB without holes): %,.0f MB/s of chunks, %,.0f MB/s of images without"
-                            + " holes, %,.0f MB/s of images.",
+                    "A scrub of the four images, %s, took %.2f s and %.2f s of CPU time. It read %.0f MB from" + " disk (%.0f MB decompressed), which represent %,.0f MB of images (%,.0f MB without holes)." + " Throughput: %,.0f MB/s of chunks, %,.0f MB/s of images without holes, %,.0f MB/s of" + " images.",
                     scrubbed.pastCache()
-                            ? "read past the cache"
-                            : "read by the cache (this file system has no other way)",
+                            ? "bypassing the page cache"
+                            : "through the page cache (this file system has no direct I/O)",
                     wallS,
                     cpuS,
                     scrubbed.diskBytes() / MB,

@@ -7,8 +7,9 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * A program that keeps disk images, as lines of a shell. {@code $R} is the repository, {@code $I} an image's file,
- * {@code $N} its name, which is also its file's, {@code $T} the file to be restored, in an empty folder.
+ * A backup or archive tool that the store benchmark drives with shell commands. In the commands, {@code $R} is the
+ * repository, {@code $I} the image file, {@code $N} the image's name and file name, and {@code $T} the file to restore
+ * to, in an empty directory.
  */
 record ShellTool(String name, List<String> programs, String create, String ingest, String restore)
         implements StoreTool {

@@ -16,20 +16,22 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code stardust bench store}. */
+/** Implements {@code stardust bench store}, the chunk store benchmark. */
 @Command(
         name = "store",
         mixinStandardHelpOptions = true,
-        description = "Our chunk store beside borg, restic, casync, squashfs and zstd, with four Debian images.")
+        footerHeading = "%nExample:%n",
+        footer = "  ./stardust bench store --parts tools --tools Stardust,borg",
+        description = "Measure the chunk store on Debian disk images, and compare it with borg, restic, casync," + " squashfs and zstd.")
 public final class StoreCommand implements Callable<Integer> {
-    @Option(names = "--rounds", paramLabel = "N", defaultValue = "3", description = "rounds of each (default 3)")
+    @Option(names = "--rounds", paramLabel = "N", defaultValue = "3", description = "Measure each tool N times, after one warm-up round (default: 3).")
     private int rounds;
 
     @Option(
             names = "--tools",
             paramLabel = "NAMES",
             split = ",",
-            description = "which, by the beginning of their names, with commas between them (default: all)")
+            description = "Compare only the tools whose names start with these prefixes, separated by commas" + " (default: all).")
     private List<String> tools;
 
     @Option(
@@ -38,35 +40,35 @@ public final class StoreCommand implements Callable<Integer> {
             split = ",",
             defaultValue = "speeds,cuts,scrub,index,files,density,mixed,tools",
             description =
-                    "which parts, with commas between them: speeds, cuts, scrub, index, files, density, mixed, tools (default: all)")
+                    "Run only these parts, separated by commas: speeds, cuts, scrub, index, files, density," + " mixed, tools (default: all).")
     private List<String> parts;
 
     @Option(
             names = "--chunks",
             paramLabel = "N",
             defaultValue = "10000000",
-            description = "chunks of the store whose index is measured (default 10000000)")
+            description = "Store N chunks in the part 'index' (default: 10000000).")
     private long chunks;
 
     @Option(
             names = "--files",
             paramLabel = "N",
             defaultValue = "1000000",
-            description = "small files of the tree that is packed (default 1000000)")
+            description = "Pack N small files in the part 'files' (default: 1000000).")
     private int files;
 
     @Option(
             names = "--clones",
             paramLabel = "N",
             defaultValue = "1000",
-            description = "clones of one image, each with 10 MB of its own (default 1000)")
+            description = "Create N clones of one image in the part 'density', and write 10 MB to each (default: 1000).")
     private int clones;
 
     @Option(
             names = "--bases",
             paramLabel = "N",
             defaultValue = "100",
-            description = "Debian images with different packages, at most 100 (default 100)")
+            description = "Build N Debian images with different packages in the part 'mixed', at most 100 (default: 100).")
     private int bases;
 
     @Override
@@ -74,7 +76,7 @@ public final class StoreCommand implements Callable<Integer> {
         List<StoreTool> wanted = wanted();
         String command = "./stardust bench store --rounds " + rounds + " --parts " + String.join(",", parts)
                 + (tools == null ? "" : " --tools " + String.join(",", tools));
-        Report report = new Report("bench-store", "The chunk store beside its peers", command, System.out);
+        Report report = new Report("bench-store", "The chunk store compared with other tools", command, System.out);
         report.add(MachineDescription.text());
         Path cache = BuildCache.folder().resolve("bench-store");
         List<Path> images = new BenchImages(cache).make();
@@ -120,7 +122,7 @@ public final class StoreCommand implements Callable<Integer> {
         for (StoreTool tool : all) {
             for (String program : tool.programs()) {
                 if (!External.present(program)) {
-                    throw new ToolException(ToolException.REFUSED, program + " is missing: install it by apt-get");
+                    throw new ToolException(ToolException.REFUSED, program + " is not installed. Install it with apt-get, or choose other tools with --tools");
                 }
             }
         }

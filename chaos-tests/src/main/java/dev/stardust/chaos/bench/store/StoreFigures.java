@@ -10,7 +10,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.function.ToDoubleFunction;
 
-/** What all rounds of all tools came to. */
+/** Collects the store benchmark's results for each tool and formats them as a table. */
 final class StoreFigures {
     private static final String BORG = "borg";
     private static final double MB = 1e6;
@@ -19,9 +19,9 @@ final class StoreFigures {
     private final Map<String, List<Round>> rounds = new LinkedHashMap<>();
 
     /**
-     * A round: all images ingested, and all restored.
+     * The result of one round, in which a tool ingests and restores all images.
      *
-     * @param repositoryBytes of all files of the repository
+     * @param repositoryBytes the total size of the repository's files
      */
     record Round(Timing ingest, long repositoryBytes, Timing restore) {}
 
@@ -36,9 +36,7 @@ final class StoreFigures {
     void addTo(Report report) {
         report.add(String.format(
                 Locale.ROOT,
-                "Four Debian images, %.0f MB in all, ingested one after another into an empty repository, then restored one"
-                        + " after another and compared bit by bit; the tools in turns, medians of %d rounds, the files in"
-                        + " the cache. A program's start counts; *resident* is a warm process, as a node.",
+                "Four Debian images, %.0f MB in total, are ingested one by one into an empty repository," + " then restored and compared bit for bit. The tools alternate, the images are in the page" + " cache, and figures are medians of %d rounds. Times include process start-up, except for" + " *resident*, which is a warm process like a node.",
                 logicalBytes / MB,
                 rounds.values().stream().mapToInt(List::size).max().orElse(0)));
         ReportTable table = new ReportTable(

@@ -9,7 +9,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Lets tools ingest and restore the same images, in turns. */
+/** Runs the rounds of the store benchmark. In each round, every tool ingests and restores the same images. */
 final class StoreRounds {
     private static final int TIMEOUT_S = 600;
 

@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 
-/** A program that keeps disk images. */
+/** A tool that stores and restores disk images, as compared by the store benchmark. */
 interface StoreTool {
     /** As the report names it. */
     String name();

@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Runs a program to its end and tells what it took. */
+/** Runs a program and measures its wall-clock and CPU time. */
 final class TimedProgram {
     private static final int TIMEOUT_S = 600;
     private static final Pattern TIMES = Pattern.compile("(?m)^timed ([0-9.]+) ([0-9.]+) ([0-9.]+)$");
@@ -24,7 +24,7 @@ final class TimedProgram {
         String output = External.run(TIMEOUT_S, timed);
         Matcher times = TIMES.matcher(output);
         if (!times.find()) {
-            throw new ToolException(ToolException.INTERNAL, "bash did not tell what " + command + " took: " + output);
+            throw new ToolException(ToolException.INTERNAL, "bash reported no timing for " + command + ": " + output);
         }
         double user = Double.parseDouble(times.group(2));
         double system = Double.parseDouble(times.group(3));

@@ -5,10 +5,10 @@ import java.io.IOException;
 import java.lang.management.ManagementFactory;
 
 /**
- * What work took.
+ * The duration of an operation.
  *
- * @param wallS seconds by the clock
- * @param cpuS seconds of processor time, user and system, of all threads and children
+ * @param wallS wall-clock seconds
+ * @param cpuS CPU seconds (user and system) of all threads and child processes
  */
 record Timing(double wallS, double cpuS) {
     private static final double NS = 1e9;

@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Builds the programs that lie under {@code benchmarks/}. */
+/** Compiles the C and assembly programs in {@code benchmarks/}. */
 final class BenchPrograms {
     private static final int BUILD_TIMEOUT_S = 60;
 

@@ -15,14 +15,10 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.function.ToDoubleFunction;
 
-/** How long an unmodified Linux takes to boot, and with how many exits. */
+/** Measures the boot time of an unmodified Linux kernel and the number of VM exits during the boot. */
 final class BootPart {
     private static final String METHOD =
-            "Debian's kernel (bzImage, quiet) with the initramfs of `docs/internals/testing.md`, 256 MiB,"
-                    + " one vCPU, from the first KVM_RUN to the first process's first word; the contenders in turns, in one boot"
-                    + " of the lab. The C program is `benchmarks/linuxvmm`: private memory, in which the kernel may use huge"
-                    + " pages, or a memfd as ours. The first boot of each does not count: in ours much of the JVM is not yet"
-                    + " compiled.";
+            "Each VMM boots Debian's kernel (bzImage, quiet) with the initramfs described in" + " `docs/internals/testing.md`, 256 MiB and one vCPU. The time runs from the first KVM_RUN" + " to the first output of the init process. The VMMs alternate within one boot of the lab" + " machine. The C program is `benchmarks/linuxvmm`. It uses either private memory, where the" + " kernel may use huge pages, or a memfd as Stardust does. Each VMM's first boot is" + " excluded, because Stardust's code is not yet JIT-compiled then.";
 
     /** The names of {@link BootBench#NAMES} for the report. */
     private static final Map<String, String> TITLES = titles();

@@ -9,18 +9,18 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Boots of Linux, as a case noted them.
+ * The Linux boot measurements that the lab machine reported.
  *
- * @param byName each contender's boots in order
+ * @param byName the boots of each VMM, in order
  */
 record Boots(Map<String, List<Boot>> byName) {
     private static final Pattern BOOT = Pattern.compile("(?:^|, )(\\S+) up_us=(\\d{1,12}) exits=(\\d{1,9})(?=,|$)");
 
     /**
-     * One boot.
+     * The measurements of one boot.
      *
-     * @param upUs from the first KVM_RUN to the first process
-     * @param exits to user space until then
+     * @param upUs from the first KVM_RUN until the init process ran
+     * @param exits the number of VM exits to user space in that time
      */
     record Boot(double upUs, double exits) {}
 
@@ -39,7 +39,7 @@ record Boots(Map<String, List<Boot>> byName) {
     List<Boot> of(String name) {
         List<Boot> boots = byName.getOrDefault(name, List.of());
         if (boots.size() < 2) {
-            throw new ToolException(ToolException.INTERNAL, "the lab told of " + boots.size() + " boots by " + name);
+            throw new ToolException(ToolException.INTERNAL, "the lab machine reported " + boots.size() + " boots by " + name + ", but at least 2 are needed");
         }
         return boots;
     }

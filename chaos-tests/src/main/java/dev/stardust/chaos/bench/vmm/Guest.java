@@ -3,11 +3,11 @@ package dev.stardust.chaos.bench.vmm;
 import java.nio.file.Path;
 
 /**
- * A guest that all contenders run.
+ * A guest that every VMM in the benchmark runs.
  *
- * @param name what the report calls it
+ * @param name its label in the report
  * @param kernel an ELF file
- * @param args its command line, without what a VMM adds
+ * @param args its command line, without the arguments that a VMM adds
  */
 record Guest(String name, Path kernel, String args) {
     /** RAM of a guest whose start is measured. */

@@ -10,9 +10,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Figures of disk and network, as a case noted them.
+ * The disk and network measurements that the lab machine reported.
  *
- * @param byKey the figures by contender and word, with a blank between
+ * @param byKey the values, keyed by VMM name and metric name with a space between them
  */
 record IoFigures(Map<String, List<Double>> byKey) {
     private static final Pattern FIGURE =
@@ -32,7 +32,7 @@ record IoFigures(Map<String, List<Double>> byKey) {
     double median(String contender, String word) {
         List<Double> figures = byKey.getOrDefault(contender + " " + word, List.of());
         if (figures.isEmpty()) {
-            throw new ToolException(ToolException.INTERNAL, "the lab told of no " + word + " by " + contender);
+            throw new ToolException(ToolException.INTERNAL, "the lab machine reported no " + word + " result for " + contender);
         }
         return Summary.of(figures).median();
     }

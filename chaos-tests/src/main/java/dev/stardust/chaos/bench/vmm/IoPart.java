@@ -16,14 +16,10 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
 
-/** Disk and network of a Linux guest. */
+/** Measures the disk and network throughput of a Linux guest under Stardust's VMM and under QEMU. */
 final class IoPart {
     private static final String METHOD =
-            "fio (direct, libaio, 4 KiB with 16 and 128 KiB with 8 in flight, 4 s each after"
-                    + " a second) and iperf3 (one TCP stream, 4 s) in the same guest under ours and under QEMU's microvm, in"
-                    + " turns, in one boot of the lab: virtio-mmio, one queue, one vCPU, 256 MiB. Our disk is a volume of the"
-                    + " chunk store, written in full before; QEMU's is a raw file with an I/O thread. Both lie in memory. The"
-                    + " network is a tap, its other end iperf3's server in the lab.";
+            "The same guest runs fio and iperf3 under Stardust's VMM and under QEMU's microvm," + " alternating within one boot of the lab machine. The guest has virtio-mmio, one queue, one" + " vCPU and 256 MiB. fio uses direct I/O and libaio, with 4 KiB at queue depth 16 and 128" + " KiB at depth 8, for 4 s after a warm-up of 1 s. iperf3 uses one TCP stream for 4 s." + " Stardust's disk is a chunk store volume that was fully written beforehand; QEMU's is a" + " raw file with an I/O thread. Both are in memory. The network is a tap device that leads" + " to an iperf3 server in the lab machine.";
 
     /** What QEMU's microvm loads, and the folder where Debian puts it. */
     private static final Map<String, String> FIRMWARE = Map.of(
@@ -58,7 +54,7 @@ final class IoPart {
             report.add(METHOD + " Guests ran in " + bench.place() + ".");
             String notes = bench.run();
             report.add(table(IoFigures.parse(notes)));
-            report.add("Processor time of our threads while the guest received, each time:" + profile(notes));
+            report.add("CPU time of Stardust's threads while the guest was receiving, per round:" + profile(notes));
         }
     }
 

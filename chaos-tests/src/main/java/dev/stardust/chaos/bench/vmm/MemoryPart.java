@@ -23,7 +23,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 
-/** What memory a VM costs besides its guest's. */
+/** Measures the host memory that each VM needs in addition to its guest RAM. */
 final class MemoryPart {
     private static final int MEMORY_MIB = 16;
 
@@ -36,12 +36,7 @@ final class MemoryPart {
     /** The nodes' and the kernel's own work for the start is over then. */
     private static final int SETTLE_S = 10;
 
-    private static final String METHOD = "Idle VMs of " + MEMORY_MIB + " MiB with the test guest; ours all on one node,"
-            + " started by one deployment, the peers' each in a process of its own. *Own* is the processes' memory"
-            + " (PSS) without guest RAM, a VM; *guest* is guest RAM that was touched. *Machine* is by how much"
-            + " MemAvailable fell, a VM, without guest RAM: what own memory does not show of it is the kernel's (KVM,"
-            + " page tables, threads) and, for ours, the growth of the node process. It is a figure of the whole machine: where others"
-            + " use it too, it tells only of many VMs.";
+    private static final String METHOD = "The VMs are idle test guests with " + MEMORY_MIB + " MiB each. Stardust runs all of them on one node, from one deployment; the other VMMs use" + " one process per VM. All figures are per VM. *Own* is the processes' memory (PSS) without" + " guest RAM. *Guest* is the guest RAM that was touched. *Machine* is the drop in the host's" + " MemAvailable, without guest RAM. Beyond *own*, it includes kernel memory (KVM, page" + " tables, threads) and, for Stardust, the growth of the node process. Other programs on the" + " host affect it, so on a shared host it is meaningful only with many VMs.";
 
     private final int vms;
 
@@ -135,7 +130,7 @@ final class MemoryPart {
     }
 
     private static void awaitReady(List<Path> logs) {
-        LocalCluster.await("all guests work", READY_TIMEOUT_MS, () -> logs.stream()
+        LocalCluster.await("all guests are ready", READY_TIMEOUT_MS, () -> logs.stream()
                 .allMatch(log -> GuestLog.read(log).ready()));
         settle();
     }

@@ -6,12 +6,12 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * What so many VMs cost.
+ * The host memory used by a group of VMs.
  *
- * @param vms how many
- * @param processes how many processes they live in
- * @param memory of those processes
- * @param availableKib by how much less the whole machine has, its kernel's share and the guests' RAM included
+ * @param vms the number of VMs
+ * @param processes the number of processes that run them
+ * @param memory the memory of those processes
+ * @param availableKib the drop in the host's available memory, including kernel memory and guest RAM
  */
 record MemoryUse(int vms, int processes, Smaps memory, long availableKib) {
     private static final Path MEMINFO = Path.of("/proc/meminfo");
@@ -42,6 +42,6 @@ record MemoryUse(int vms, int processes, Smaps memory, long availableKib) {
                 return Long.parseLong(line.replaceAll("\\D", ""));
             }
         }
-        throw new IllegalArgumentException("no " + AVAILABLE + " in meminfo");
+        throw new IllegalArgumentException("/proc/meminfo has no " + AVAILABLE + " line");
     }
 }

@@ -12,7 +12,10 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
-/** A whole node, asked through its API: what a start costs with the registry, the scheduler and the VM's files. */
+/**
+ * Starts guests through a node's HTTP API, so the measured time includes cluster state updates, scheduling and creating
+ * the VM's files.
+ */
 final class NodeStarter implements Starter {
     private static final long LOOK_NS = 50_000;
     private static final long LINE_TIMEOUT_NS = TimeUnit.SECONDS.toNanos(60);
@@ -45,7 +48,7 @@ final class NodeStarter implements Starter {
         var job = client.post("/vms", request);
         while (!hasContent(serial)) {
             if (System.nanoTime() - startNs > LINE_TIMEOUT_NS) {
-                throw new IllegalStateException(vm + " wrote nothing within 60 s");
+                throw new IllegalStateException(vm + " produced no serial output within 60 s");
             }
             LockSupport.parkNanos(LOOK_NS);
         }

@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** A cluster of one node on this machine. */
+/** Starts a single-node cluster on this machine. */
 final class OneNode {
     private static final int START_TIMEOUT_MS = 180_000;
 

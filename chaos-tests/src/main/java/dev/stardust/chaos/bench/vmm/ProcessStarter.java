@@ -10,7 +10,7 @@ import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** A VMM that is a process of its own for each guest. */
+/** Starts guests with a VMM that needs a new process for each guest: QEMU or the C VMM. */
 final class ProcessStarter implements Starter {
     private static final int LINE_TIMEOUT_S = 20;
     private static final int RUN_TIMEOUT_S = LINE_TIMEOUT_S + 10;
@@ -83,7 +83,7 @@ final class ProcessStarter implements Starter {
     static double figure(String output) {
         Matcher found = FIGURE.matcher(output);
         if (!found.find()) {
-            throw new ToolException(ToolException.INTERNAL, "no first_line_us in: " + output.strip());
+            throw new ToolException(ToolException.INTERNAL, "the timing program printed no first_line_us value: " + output.strip());
         }
         return Double.parseDouble(found.group(1));
     }

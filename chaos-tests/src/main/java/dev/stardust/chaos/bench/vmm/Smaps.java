@@ -9,10 +9,10 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Memory of a process by {@code /proc/PID/smaps} (proc(5)), pages shared with others counted by share.
+ * The memory use of a process, read from {@code /proc/PID/smaps}. Shared pages count proportionally (PSS).
  *
- * @param pssKib all of it
- * @param guestKib that of it which is guest RAM
+ * @param pssKib the total
+ * @param guestKib the part of the total that is guest RAM
  */
 record Smaps(long pssKib, long guestKib) {
     static final Smaps NONE = new Smaps(0, 0);

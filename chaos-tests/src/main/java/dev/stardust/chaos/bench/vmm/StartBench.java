@@ -7,7 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Starts guests by all starters, in turns. */
+/** Measures guest start times, alternating between the VMMs. */
 final class StartBench {
     /** Rounds before those that count: what stays resident is warm then, and so are files in the page cache. */
     static final int WARM_UP = 10;
@@ -21,10 +21,10 @@ final class StartBench {
     }
 
     /**
-     * What a starter came to.
+     * The start times of one VMM.
      *
-     * @param firstUs its very first start, which is part of no median
-     * @param us those that count
+     * @param firstUs the very first start, which is excluded from the median
+     * @param us the starts after the warm-up
      */
     record Figures(double firstUs, List<Double> us) {}
 

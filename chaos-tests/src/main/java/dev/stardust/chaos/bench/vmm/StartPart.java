@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 
-/** How long a guest takes from the order to its first line. */
+/** Measures the time from a start request to the guest's first line of serial output. */
 final class StartPart {
     private final int rounds;
 
@@ -33,7 +33,7 @@ final class StartPart {
                 new Guest("the test guest", TestGuest.extract(folder), "rate_mibs=0"));
         for (Guest guest : guests) {
             Map<String, StartBench.Figures> results = bench.run(guest, rounds);
-            report.add("Of " + guest.name() + ":");
+            report.add("Start of " + guest.name() + ":");
             report.add(StartReport.table(results, cvmm.name(), qemu.name()));
         }
     }

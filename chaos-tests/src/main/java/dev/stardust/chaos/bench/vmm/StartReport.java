@@ -7,15 +7,9 @@ import java.util.Collections;
 import java.util.Locale;
 import java.util.Map;
 
-/** Tables of starts. */
+/** Formats the measured start times as tables. */
 final class StartReport {
-    static final String METHOD = "From the order to the first line of serial output, 64 MiB of memory, the contenders"
-            + " in turns. *Worker*: the order goes to a worker process that is there (confined, through its socket), as"
-            + " a node gives it. *HTTP API*: the order goes to a whole node, with registry (two synced writes), scheduler"
-            + " and the VM's files; what `stardust run` meets. *C VMM* (`benchmarks/cvmm`) and *QEMU*: from just before"
-            + " their process is spawned, measured by a C program (`benchmarks/firstline`). The first "
-            + StartBench.WARM_UP + " rounds do not count; *first* is the very first, for ours with the start of the"
-            + " worker's JVM.";
+    static final String METHOD = "The time runs from the start request to the first line of serial output. Guests have 64" + " MiB of memory, and the VMMs alternate. *Worker*: the request goes through a socket to a" + " confined worker process that is already running, as it does from a node. *HTTP API*: the" + " request goes to a full node, as with `stardust run`, so it includes two synced writes to" + " the cluster state, scheduling and creating the VM's files. *C VMM* (`benchmarks/cvmm`)" + " and *QEMU*: a C program (`benchmarks/firstline`) starts the clock just before it spawns" + " the process. The first " + StartBench.WARM_UP + " rounds are excluded. *First* is the very first start, which for Stardust includes" + " starting the worker's JVM.";
 
     private StartReport() {}
 

@@ -2,7 +2,7 @@ package dev.stardust.chaos.bench.vmm;
 
 import java.io.IOException;
 
-/** Something that starts a guest. */
+/** One way to start a guest, as compared by the start-time benchmark. */
 interface Starter {
     /** What the report calls it. */
     String name();

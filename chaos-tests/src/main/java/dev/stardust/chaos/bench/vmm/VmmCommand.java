@@ -24,15 +24,17 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** {@code stardust bench vmm}. */
+/** Implements {@code stardust bench vmm}, which compares Stardust's VMM with other VMMs. */
 @Command(
         name = "vmm",
         mixinStandardHelpOptions = true,
-        description = "Our VMM beside a C program's and QEMU's: start, memory a VM, boot of Linux, disk and network.")
+        footerHeading = "%nExample:%n",
+        footer = "  ./stardust bench vmm --parts start,memory --vms 50",
+        description = "Compare Stardust's VMM with a minimal VMM in C and with QEMU: start time, memory per VM," + " Linux boot time, and disk and network throughput.")
 public final class VmmCommand implements Callable<Integer> {
     private static final int MAX_VMS = 250;
 
-    /** What there is to measure. */
+    /** The parts of the benchmark that {@code --parts} can select. */
     enum Part {
         START,
         MEMORY,
@@ -40,21 +42,21 @@ public final class VmmCommand implements Callable<Integer> {
         IO
     }
 
-    @Option(names = "--rounds", paramLabel = "N", defaultValue = "30", description = "starts of each (default 30)")
+    @Option(names = "--rounds", paramLabel = "N", defaultValue = "30", description = "Start each guest N times with each VMM (default: 30).")
     private int rounds;
 
     @Option(
             names = "--vms",
             paramLabel = "N",
             defaultValue = "200",
-            description = "VMs whose memory is measured (default 200)")
+            description = "Measure memory use with N VMs, from 1 to " + MAX_VMS + " (default: 200).")
     private int vms;
 
     @Option(
             names = "--parts",
             paramLabel = "PARTS",
             split = ",",
-            description = "which parts, with commas between them: start, memory, boot, io (default: all)")
+            description = "Run only these parts, separated by commas: start, memory, boot, io (default: all, or" + " boot,io without KVM).")
     private List<String> parts;
 
     @Spec
@@ -66,10 +68,10 @@ public final class VmmCommand implements Callable<Integer> {
         requirePrerequisites(wanted);
         String command = "./stardust bench vmm --rounds " + rounds + " --vms " + vms
                 + (parts == null ? "" : " --parts " + String.join(",", parts));
-        Report report = new Report("bench-vmm", "The VMM beside its peers", command, System.out);
+        Report report = new Report("bench-vmm", "Stardust's VMM compared with other VMMs", command, System.out);
         report.add(MachineDescription.text() + " " + Microvm.version() + ".");
         if (parts == null && !wanted.contains(Part.START)) {
-            report.add("Start and memory are left out: they are measured on KVM, which runs no guests here.");
+            report.add("Start time and memory were not measured: they need KVM, which cannot run guests on this host.");
         }
         try (Teardown teardown = new Teardown()) {
             Path folder = Files.createTempDirectory("sdv-");
@@ -96,7 +98,7 @@ public final class VmmCommand implements Callable<Integer> {
             throw new ParameterException(spec.commandLine(), "--rounds must be at least 1, not " + rounds);
         }
         if (vms < 1 || vms > MAX_VMS) {
-            throw new ParameterException(spec.commandLine(), "--vms is 1 to " + MAX_VMS + ", not " + vms);
+            throw new ParameterException(spec.commandLine(), "--vms must be between 1 and " + MAX_VMS + ", not " + vms);
         }
         if (parts == null) {
             // Linux is booted in a lab machine where need be.
@@ -108,7 +110,7 @@ public final class VmmCommand implements Callable<Integer> {
                 wanted.add(Part.valueOf(part.toUpperCase(Locale.ROOT)));
             } catch (IllegalArgumentException e) {
                 throw new ParameterException(
-                        spec.commandLine(), "--parts knows start, memory, boot and io, not '" + part + "'", e);
+                        spec.commandLine(), "unknown part '" + part + "' in --parts: choose from start, memory, boot and io", e);
             }
         }
         return wanted;
@@ -128,13 +130,13 @@ public final class VmmCommand implements Callable<Integer> {
 
     private static void requirePrerequisites(Set<Part> wanted) {
         if (wanted.contains(Part.START) || wanted.contains(Part.MEMORY)) {
-            GuestRunner.requireKvm("start and memory", "; '--parts boot,io' can be measured");
+            GuestRunner.requireKvm("start time and memory", ". Use '--parts boot,io' to run the other parts");
         }
         programs(wanted).forEach((program, debian) -> {
             if (!External.present(program)) {
                 throw new ToolException(
                         ToolException.REFUSED,
-                        program + " is missing: sudo apt-get install --no-install-recommends " + debian);
+                        program + " is not installed. Run 'sudo apt-get install --no-install-recommends " + debian + "'");
             }
         });
     }

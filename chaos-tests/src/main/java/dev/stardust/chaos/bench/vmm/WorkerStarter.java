@@ -28,8 +28,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Our VMM as a node uses it: a worker process, confined as always, that is there already. This JVM is the node, as far as
- * workers are concerned. The serial log is a FIFO, so that its first line is seen when it comes.
+ * Starts guests in a confined worker process that is already running, as a node does. This JVM plays the role of the
+ * node. The serial log is a FIFO, so the first line is seen without polling.
  */
 final class WorkerStarter implements Starter, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(WorkerStarter.class);
@@ -59,7 +59,7 @@ final class WorkerStarter implements Starter, AutoCloseable {
                 new Log()));
     }
 
-    /** Nobody here acts on what workers tell; what goes wrong is logged. */
+    /** Logs worker events. The benchmark does not react to them. */
     private static final class Log implements WorkersListener {
         @Override
         public void machineChanged(MachineInfo machine) {
@@ -145,7 +145,7 @@ final class WorkerStarter implements Starter, AutoCloseable {
         } catch (ExecutionException e) {
             throw new IllegalStateException(e.getCause().getMessage(), e.getCause());
         } catch (TimeoutException e) {
-            throw new IllegalStateException("a worker did not answer within " + STEP_TIMEOUT_S + " s", e);
+            throw new IllegalStateException("a worker did not respond within " + STEP_TIMEOUT_S + " s", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IllegalStateException("interrupted", e);

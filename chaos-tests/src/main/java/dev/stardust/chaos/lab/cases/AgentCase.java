@@ -32,8 +32,8 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The VM of an image on a host whose KVM runs Linux: its agent boots it and serves over vsock. One boot, two ends: the saved state goes on
- * in a machine of its own.
+ * Tests the guest agent on KVM: it boots an image and serves requests over vsock. The VM's state is also saved and
+ * restored into a second VM, so that one boot covers two ways to shut down.
  */
 final class AgentCase implements LinuxCase {
     /** In a lab KVM does not learn what a guest writes to XCR0. */
@@ -59,7 +59,7 @@ final class AgentCase implements LinuxCase {
         long start = System.nanoTime();
         KvmSupport support = KvmSupport.find(lab.folder());
         lab.note("KVM probed in " + sinceMs(start) + " ms");
-        LabContext.check(support.usable() && support.linux(), "this KVM is said not to run Linux: " + support.why());
+        LabContext.check(support.usable() && support.linux(), "the KVM probe reports that this host cannot run Linux guests: " + support.why());
         ExecutorService threads = Executors.newCachedThreadPool();
         try {
             work(lab, threads);
@@ -97,7 +97,7 @@ final class AgentCase implements LinuxCase {
     private static void restored(LabContext lab, LabGuest second, ExecutorService threads) throws IOException {
         long start = System.nanoTime();
         try (GuestAgent agent = connect(lab, second, threads)) {
-            lab.note("restored, answers after " + sinceMs(start) + " ms");
+            lab.note("restored, agent responds after " + sinceMs(start) + " ms");
             new AgentWork(agent, lab.folder(), threads).afterRestore();
             LabGuest.await(second.machine().pressPowerButton());
             end(second);
@@ -106,7 +106,7 @@ final class AgentCase implements LinuxCase {
 
     private static void end(LabGuest guest) {
         String reason = guest.awaitEnd().reason();
-        LabContext.check(reason.equals("guest powered off"), "it ended otherwise: " + reason);
+        LabContext.check(reason.equals("guest powered off"), "the guest did not power off, but stopped for another reason: " + reason);
     }
 
     /** As a host makes them for a VM of an image. */

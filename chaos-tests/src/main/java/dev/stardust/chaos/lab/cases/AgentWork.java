@@ -19,7 +19,10 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.ExecutorService;
 
-/** What a host asks of a guest's agent. The guest has busybox and no links to it. */
+/**
+ * Exercises the guest agent's operations: commands, the workload, file copies and setting the clock. The guest has
+ * busybox without its applet links.
+ */
 final class AgentWork {
     private static final int FILE_BYTES = 100_000;
     private static final Instant OTHER_TIME = Instant.parse("2031-05-06T07:08:09Z");
@@ -40,7 +43,7 @@ final class AgentWork {
         expect("nova\n", 7, run("busybox", "sh", "-c", "busybox hostname; exit 7"));
         expect("1 (init)", 0, run("busybox", "head", "-c", "8", "/proc/1/stat"));
         Said mounts = run("busybox", "grep", "^/dev/vda / ext4 rw", "/proc/mounts");
-        LabContext.check(mounts.exit.code() == 0, "its root is another one: " + mounts);
+        LabContext.check(mounts.exit.code() == 0, "the guest's root is not a writable ext4 on /dev/vda: " + mounts);
     }
 
     /** It runs once, takes its secret, and whoever attaches sees all of it. */
@@ -53,7 +56,7 @@ final class AgentWork {
         byte[] secret = "swordfish\n".getBytes(StandardCharsets.US_ASCII);
         long pid = LabGuest.await(agent.startWorkload(command.withInput(), Map.of("word", secret)));
         WorkloadStatus status = LabGuest.await(agent.workloadStatus());
-        LabContext.check(status.equals(new WorkloadStatus(WorkloadStatus.State.RUNNING, pid, null)), "it is " + status);
+        LabContext.check(status.equals(new WorkloadStatus(WorkloadStatus.State.RUNNING, pid, null)), "the workload should be running, but its status is " + status);
         Said said = new Said();
         Execution attached = LabGuest.await(agent.attach(said));
         LabGuest.await(attached.write("from the host\n".getBytes(StandardCharsets.US_ASCII)));
@@ -66,7 +69,7 @@ final class AgentWork {
         WorkloadStatus status = LabGuest.await(agent.workloadStatus());
         LabContext.check(
                 status.state() == WorkloadStatus.State.EXITED && status.exit().equals(ExitStatus.returned(3)),
-                "the workload is " + status);
+                "the workload should have exited with code 3, but its status is " + status);
     }
 
     /** A file goes to the guest and comes back. */
@@ -78,7 +81,7 @@ final class AgentWork {
         expect(Integer.toString(FILE_BYTES) + "\n", 0, run("busybox", "stat", "-c", "%s", "/many/file"));
         Path back = folder.resolve("back");
         LabGuest.await(agent.download("/many/file", back, threads));
-        LabContext.check(Arrays.equals(bytes, Files.readAllBytes(back)), "another file came back");
+        LabContext.check(Arrays.equals(bytes, Files.readAllBytes(back)), "the file copied back from the guest differs from the original");
     }
 
     /** The guest is the one that was saved, and takes the time that it is told. */
@@ -87,7 +90,7 @@ final class AgentWork {
         LabGuest.await(agent.setTime(OTHER_TIME));
         Said date = run("busybox", "date", "+%s");
         long offS = Long.parseLong(date.output().strip()) - OTHER_TIME.getEpochSecond();
-        LabContext.check(offS >= 0 && offS < TOLERANCE_S, "its clock is " + offS + " s off");
+        LabContext.check(offS >= 0 && offS < TOLERANCE_S, "the guest's clock is off by " + offS + " s");
         expect(Integer.toString(FILE_BYTES) + "\n", 0, run("busybox", "stat", "-c", "%s", "/many/file"));
     }
 
@@ -99,10 +102,13 @@ final class AgentWork {
     }
 
     private static void expect(String output, int code, Said said) {
-        LabContext.check(said.output().equals(output) && said.exit.code() == code, "a command said " + said);
+        LabContext.check(said.output().equals(output) && said.exit.code() == code, "a guest command returned unexpected output or an unexpected exit code: " + said);
     }
 
-    /** What a command wrote, in all less than it may write without being asked for more. */
+    /**
+     * Collects a command's output. The output must fit in the initial flow-control window, because this listener never
+     * requests more.
+     */
     private static final class Said implements OutputListener {
         private final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         private volatile ExitStatus exit;

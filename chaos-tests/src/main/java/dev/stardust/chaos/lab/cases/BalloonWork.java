@@ -8,7 +8,7 @@ import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.virtio.balloon.BalloonDevice;
 import dev.stardust.hypervisor.virtio.balloon.BalloonSettings;
 
-/** What Linux gives into the balloon the host has back. */
+/** Checks that inflating the memory balloon in a Linux guest returns memory to the host. */
 final class BalloonWork implements DeviceWork {
     private static final long MIB = 1 << 20;
     private static final long TARGET_BYTES = 50 * MIB;
@@ -51,8 +51,8 @@ final class BalloonWork implements DeviceWork {
         balloon.setTarget(TARGET_BYTES);
         guest.awaitLine(" KiB available");
         long after = heldBytes(guest.machine().memory());
-        lab.note("held " + before / MIB + " MiB, " + after / MIB + " with a balloon of " + TARGET_BYTES / MIB);
-        LabContext.check(before - after > TARGET_BYTES * 8 / 10, "the host has not got its memory back");
+        lab.note("the guest used " + before / MIB + " MiB of host memory, and " + after / MIB + " MiB with a balloon of " + TARGET_BYTES / MIB + " MiB");
+        LabContext.check(before - after > TARGET_BYTES * 8 / 10, "inflating the balloon did not return enough memory to the host");
     }
 
     private static long heldBytes(GuestMemory memory) {

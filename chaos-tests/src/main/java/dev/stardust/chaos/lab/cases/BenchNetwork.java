@@ -7,7 +7,9 @@ import java.io.InterruptedIOException;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/** A tap of the lab machine and an iperf3 server at its address. To be closed after the guest that has the tap open. */
+/**
+ * A tap device in the lab machine, with an iperf3 server on its address. Close it after the guest that uses the tap.
+ */
 record BenchNetwork(String tap, Process server) implements AutoCloseable {
     private static final String HOST = "10.66.0.1/24";
 

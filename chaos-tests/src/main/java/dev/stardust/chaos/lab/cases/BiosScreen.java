@@ -11,8 +11,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * What SeaBIOS sends to a machine's console as its screen, and takes from there as typed. Unlike the serial log it shows lines
- * that have not ended yet.
+ * Reads SeaBIOS's screen output from a VM's console socket, and sends keystrokes to it. Unlike the serial log, it also
+ * shows incomplete lines such as prompts.
  */
 final class BiosScreen implements AutoCloseable {
     private static final int BUFFER_BYTES = 4096;

@@ -14,9 +14,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Boots Linux under our VMM and under the C program {@code benchmarks/linuxvmm}, in turns: the same kernel, initramfs,
- * command line and memory. Notes {@code NAME up_us=N exits=N} for each boot, from the first KVM_RUN to the first process's
- * first word.
+ * Measures Linux boot time under Stardust's VMM and under the C program {@code benchmarks/linuxvmm}, with the same
+ * kernel, initramfs, command line and memory. It reports {@code NAME up_us=N exits=N} for each boot, measured from the
+ * first KVM_RUN to the first output of init.
  */
 public final class BootBench implements LinuxCase {
     /** The program's file beside the discs. */
@@ -75,7 +75,7 @@ public final class BootBench implements LinuxCase {
         while (guest.lines().stream().noneMatch(line -> line.contains(LinuxGuest.UP))) {
             LabContext.check(
                     System.currentTimeMillis() - startMs < TimeUnit.SECONDS.toMillis(BOOT_LIMIT_S),
-                    "Linux did not come up within " + BOOT_LIMIT_S + " s");
+                    "Linux did not boot within " + BOOT_LIMIT_S + " s");
             Thread.sleep(LOOK_MS);
         }
         long exits = guest.machine().statusNow().exits();
@@ -105,7 +105,7 @@ public final class BootBench implements LinuxCase {
         Matcher figures = FIGURES.matcher(said);
         LabContext.check(
                 ended && process.exitValue() == 0 && figures.find(),
-                "the C program did not boot it: " + said + Files.readString(serial));
+                "the C VMM did not boot Linux: " + said + Files.readString(serial));
         return figures.group();
     }
 }

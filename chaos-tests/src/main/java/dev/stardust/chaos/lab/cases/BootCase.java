@@ -8,7 +8,10 @@ import dev.stardust.hypervisor.boot.BootSpec.Protocol;
 import dev.stardust.hypervisor.machine.MachineSpec;
 import java.nio.file.Path;
 
-/** Debian's kernel comes up by one of the ways into it, finds memory, clock and serial port, and ends in one of its ways. */
+/**
+ * Boots Debian's kernel with one boot protocol, and checks its memory, clock and serial port. The guest then powers
+ * off, reboots or panics.
+ */
 record BootCase(String name, Protocol protocol, int memoryMib, GuestEnd end) implements LinuxCase {
     @Override
     public String guestCommands() {
@@ -30,14 +33,14 @@ record BootCase(String name, Protocol protocol, int memoryMib, GuestEnd end) imp
         guest.awaitLine(LinuxGuest.UP);
         lab.note("up after " + guest.machine().statusNow().uptimeMs() + " ms and "
                 + guest.machine().statusNow().exits() + " exits");
-        LabContext.check(guest.awaitLine("clock: ").endsWith("kvm-clock"), "the clock is not kvm-clock");
+        LabContext.check(guest.awaitLine("clock: ").endsWith("kvm-clock"), "the guest's clock source is not kvm-clock");
         String memory = guest.awaitLine("memory: ");
         // Some of it is the kernel's own from the start.
         LabContext.check(
                 Long.parseLong(memory.replaceAll("[^0-9]", "")) > memoryMib * 3L / 4 * 1024,
-                "of " + memoryMib + " MiB the guest has found " + memory);
+                "the guest should have about " + memoryMib + " MiB, but reports " + memory);
         LabContext.check(
-                guest.awaitLine("line: ").equals("line: " + lab.commandLine()), "the command line is not as given");
+                guest.awaitLine("line: ").equals("line: " + lab.commandLine()), "the guest's kernel command line differs from the configured one");
         end.await(guest);
     }
 }

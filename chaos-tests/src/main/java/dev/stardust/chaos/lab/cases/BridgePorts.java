@@ -9,7 +9,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** What a bridge of the host knows: its ports, and behind which of them an address was last heard. */
+/** Reads the ports and the learned MAC addresses of a Linux bridge. */
 record BridgePorts(String bridge) {
     private static final int TIMEOUT_S = 20;
 

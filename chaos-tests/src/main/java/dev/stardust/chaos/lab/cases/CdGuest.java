@@ -7,7 +7,10 @@ import dev.stardust.hypervisor.virtio.scsi.ScsiDevice;
 import java.io.IOException;
 import java.util.List;
 
-/** Linux that was started from a case's CD, and has it. */
+/**
+ * Checks a Linux guest that booted from a test case's CD: it must have used the expected menu entry, and must be able
+ * to read the CD.
+ */
 final class CdGuest {
     /** Tells the command line, and reads the CD. */
     static final String COMMANDS =
@@ -40,9 +43,9 @@ final class CdGuest {
         lab.note(entry + " up after " + guest.machine().statusNow().uptimeMs() + " ms");
         LabContext.check(
                 (guest.awaitLine("line: ") + " ").contains(" entry=" + entry + " "), // ISOLINUX adds words of its own
-                "Linux was not started by entry " + entry);
+                "Linux was not started from the boot menu entry '" + entry + "'");
         LabContext.check(
-                guest.awaitLine("on the CD: ").equals("on the CD: hello from the CD"), "Linux does not read the CD");
+                guest.awaitLine("on the CD: ").equals("on the CD: hello from the CD"), "the guest cannot read the test file on the CD");
         guest.awaitEnd();
     }
 }

@@ -5,7 +5,7 @@ import dev.stardust.chaos.lab.LabGuest;
 import dev.stardust.hypervisor.machine.DevicePart;
 import dev.stardust.hypervisor.virtio.scsi.ScsiDevice;
 
-/** Linux finds the CD and reads all of it. */
+/** Checks that a Linux guest detects the CD drive and reads the whole disc correctly. */
 final class CdWork implements DeviceWork {
     private static final int DISC_BYTES = 3 << 20;
 
@@ -37,9 +37,9 @@ final class CdWork implements DeviceWork {
     public void check(LabGuest guest) {
         LabContext.check(
                 guest.awaitLine("cd blocks: ").equals("cd blocks: " + DISC_BYTES / 512 + " of 512 bytes"),
-                "another size");
+                "the guest reports a wrong size for the CD");
         LabContext.check(
                 guest.awaitLine("cd read: ").split(" ")[2].equals(disc.md5(0, DISC_BYTES)),
-                "Linux read something else");
+                "the data that the guest read differs from the CD image");
     }
 }

@@ -13,8 +13,8 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * What is typed at the socket of the serial port, and of the virtio console, reaches a program in the guest, and its answer
- * comes back there. The virtio console is as large as its terminal is at the moment.
+ * Checks input and output on the serial port and on the virtio console of a Linux guest, and that the virtio console
+ * follows terminal resizes.
  */
 final class ConsolesCase implements LinuxCase {
     private static final int COLUMNS = 123;
@@ -63,7 +63,7 @@ final class ConsolesCase implements LinuxCase {
             awaitPrinted(serial, "hello a person at the console");
             guest.awaitLine("listening");
             guest.machine().tell("console", COLUMNS, ROWS);
-            LabContext.check(guest.awaitLine("after: ").endsWith(ROWS + " " + COLUMNS), "it was not resized");
+            LabContext.check(guest.awaitLine("after: ").endsWith(ROWS + " " + COLUMNS), "the guest's virtio console was not resized");
             type(virtio, "a person at the terminal");
             guest.awaitLine("read: a person at the terminal");
             awaitPrinted(virtio, "hello a person at the terminal");
@@ -81,7 +81,7 @@ final class ConsolesCase implements LinuxCase {
         long end = System.currentTimeMillis() + LIMIT_MS;
         ByteBuffer bytes = ByteBuffer.allocate(4096);
         while (printed.indexOf(text) < 0) {
-            LabContext.check(System.currentTimeMillis() < end, "printed at the console: " + printed);
+            LabContext.check(System.currentTimeMillis() < end, "timed out waiting for '" + text + "' on the console, which printed: " + printed);
             from.read(bytes);
             printed.append(new String(bytes.array(), 0, bytes.position(), StandardCharsets.ISO_8859_1));
             bytes.clear();

@@ -4,7 +4,7 @@ import dev.stardust.chaos.lab.LabGuest;
 import dev.stardust.hypervisor.machine.DevicePart;
 import java.io.IOException;
 
-/** What Linux does with one of its devices, seen from the host. */
+/** The host's side of a test of one virtual device in a Linux guest. */
 interface DeviceWork extends AutoCloseable {
     /** The device. */
     DevicePart part();

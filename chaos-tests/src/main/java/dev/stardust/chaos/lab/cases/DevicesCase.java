@@ -7,7 +7,7 @@ import dev.stardust.hypervisor.machine.DevicePart;
 import java.io.IOException;
 import java.util.List;
 
-/** One Linux works with its devices, one after the other, and powers off. */
+/** Boots one Linux guest and tests its virtio devices one after another. */
 final class DevicesCase implements LinuxCase {
     @Override
     public String name() {
@@ -39,7 +39,7 @@ final class DevicesCase implements LinuxCase {
                 work.check(guest);
             }
             String end = guest.awaitEnd().reason();
-            LabContext.check(end.equals("guest powered off"), "it ended otherwise: " + end);
+            LabContext.check(end.equals("guest powered off"), "the guest did not power off, but stopped for another reason: " + end);
         }
     }
 }

@@ -6,7 +6,10 @@ import dev.stardust.hypervisor.machine.MachineSpec;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import java.util.List;
 
-/** Linux finds two disks with their serials, one of them read-only, and reads back after a sync what it wrote. */
+/**
+ * Checks that a Linux guest sees two disks with the right serial numbers, cannot write to the read-only one, and reads
+ * back what it wrote to the other.
+ */
 final class DisksWork {
     private static final int DISK_BYTES = 16 << 20;
 
@@ -36,10 +39,10 @@ final class DisksWork {
 
     void check(LabGuest guest) {
         LabContext.check(
-                guest.awaitLine("serials: ").equals("serials: first-disk second-disk"), "the serials are not as given");
-        LabContext.check(guest.awaitLine("read-only: ").equals("read-only: 0 1"), "read-only is not as given");
+                guest.awaitLine("serials: ").equals("serials: first-disk second-disk"), "the guest sees wrong disk serial numbers");
+        LabContext.check(guest.awaitLine("read-only: ").equals("read-only: 0 1"), "the guest sees wrong read-only flags on its disks");
         String digest = guest.awaitLine("disk read back: ").split(" ")[3];
-        LabContext.check(disk.md5(5 << 16, 32 << 16).equals(digest), "the disk holds something else than Linux wrote");
+        LabContext.check(disk.md5(5 << 16, 32 << 16).equals(digest), "the disk's content differs from what the guest wrote");
         guest.awaitLine("refused to write the read-only disk");
     }
 }

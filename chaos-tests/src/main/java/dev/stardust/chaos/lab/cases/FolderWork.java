@@ -10,7 +10,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 
-/** Linux and its host write to a folder of the host, and each sees at once what the other wrote. */
+/**
+ * Checks a host directory shared through virtio-fs: the guest and the host must see each other's writes immediately.
+ */
 final class FolderWork implements DeviceWork {
     private static final int ROUNDS = 3;
     private static final long POLL_MS = 20;
@@ -54,7 +56,7 @@ final class FolderWork implements DeviceWork {
     @Override
     public DevicePart part() {
         while (!ListeningSockets.has(socket)) {
-            LabContext.check(program.isAlive(), "virtiofsd has ended");
+            LabContext.check(program.isAlive(), "virtiofsd exited before it opened its socket");
             sleep();
         }
         return new DevicePart("folder", FolderDevice.connect("data", socket.toString()));

@@ -5,7 +5,7 @@ import dev.stardust.chaos.lab.LabGuest;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 
-/** The ways in which a Linux comes to its end; each is seen as what it is. */
+/** The ways in which a Linux guest can stop. The VMM must report the correct reason for each. */
 enum GuestEnd {
     /** The host presses the power button, the guest notices and shuts down. An input event of its has 24 bytes. */
     POWER_BUTTON(
@@ -55,6 +55,6 @@ enum GuestEnd {
     void await(LabGuest guest) {
         bringAbout(guest);
         MachineStatus end = guest.awaitOver();
-        LabContext.check(end.phase() == phase && end.reason().equals(reason), "it ended otherwise: " + end);
+        LabContext.check(end.phase() == phase && end.reason().equals(reason), "the VM stopped for an unexpected reason: " + end);
     }
 }

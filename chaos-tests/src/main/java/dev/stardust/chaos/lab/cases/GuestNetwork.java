@@ -14,7 +14,7 @@ import java.nio.file.Path;
 import java.util.HexFormat;
 import java.util.Set;
 
-/** A node's networks for the guests of a case. */
+/** Sets up a node's host networking for the guests of a lab test case. */
 final class GuestNetwork {
     /** The bridge for NAT, which no node has. */
     static final String NAT_BRIDGE = "labnat0";

@@ -3,7 +3,7 @@ package dev.stardust.chaos.lab.cases;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.GuestMemory;
 
-/** The RAM of a guest that goes on in another machine. */
+/** Copies guest RAM to another VM, for tests of save and restore. */
 final class GuestRam {
     private GuestRam() {}
 

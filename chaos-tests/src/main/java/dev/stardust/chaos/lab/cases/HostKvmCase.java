@@ -5,7 +5,7 @@ import dev.stardust.chaos.lab.LabContext;
 import dev.stardust.chaos.lab.LinuxCase;
 import java.io.IOException;
 
-/** Where the other cases run, the question whether Linux can run must be answered by yes. */
+/** Checks that the KVM probe reports Linux support on the machine where the other lab test cases run. */
 final class HostKvmCase implements LinuxCase {
     @Override
     public String name() {
@@ -14,6 +14,6 @@ final class HostKvmCase implements LinuxCase {
 
     @Override
     public void run(LabContext lab) throws IOException {
-        LabContext.check(HostKvm.runsLinux(), "this KVM is taken for one that cannot run Linux");
+        LabContext.check(HostKvm.runsLinux(), "the KVM probe wrongly reports that this host cannot run Linux guests");
     }
 }

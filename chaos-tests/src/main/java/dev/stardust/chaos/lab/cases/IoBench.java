@@ -24,9 +24,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * fio on a disk and iperf3 over a network card, in the same guest under our VMM and under QEMU's microvm, in turns. Our disk
- * is a volume of the chunk store, as every disk of ours; QEMU's is a raw file. Both lie in memory (tmpfs), both are
- * written in full before. Notes {@code NAME WORD=N} for each figure.
+ * Runs fio and iperf3 in the same guest under Stardust's VMM and under QEMU's microvm. Stardust's disk is a chunk store
+ * volume, and QEMU's is a raw file. Both are on tmpfs and are fully written first. Each result is reported as {@code
+ * NAME METRIC=N}.
  */
 public final class IoBench implements LinuxCase {
     /** Folder and disk image of {@link GuestTools} beside the discs, with fio and iperf3. */

@@ -14,10 +14,10 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * SeaBIOS starts a CD's own loader, which starts its first entry when nobody types, and the other one when that is asked for
- * at the console.
+ * Boots a CD through SeaBIOS and the CD's own boot loader. The default menu entry must boot without input, and the
+ * second entry when it is selected on the console.
  *
- * @param typed whether somebody types, in a second boot; the prompt is ISOLINUX's
+ * @param typed whether a second boot selects the second entry at the ISOLINUX prompt
  */
 record IsoBiosCase(String name, CdLoader loader, boolean typed) implements LinuxCase {
     private static final String PROMPT = "boot:";

@@ -15,9 +15,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Both entries of a CD are found in its loader's configuration, and started without the loader.
+ * Checks direct kernel boot from a CD: Stardust must find both menu entries in the boot loader's configuration, and
+ * boot them without running the loader.
  *
- * @param started those that are started
+ * @param started the entries to boot
  */
 record IsoFastCase(String name, CdLoader loader, List<String> started) implements LinuxCase {
     @Override
@@ -39,8 +40,8 @@ record IsoFastCase(String name, CdLoader loader, List<String> started) implement
     public void run(LabContext lab) throws IOException {
         try (IsoImage image = IsoImage.open(lab.cd())) {
             IsoBootConfig config = IsoBootConfig.find(image);
-            LabContext.check(config.entries().size() == 2, "other entries than two: " + config.entries());
-            LabContext.check(config.choose(null).equals(config.choose("one")), "another default than one");
+            LabContext.check(config.entries().size() == 2, "expected two boot menu entries, but found " + config.entries());
+            LabContext.check(config.choose(null).equals(config.choose("one")), "the default boot menu entry is not 'one'");
             for (String entry : started) {
                 boot(lab, image, config, entry);
             }

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
-/** All cases, in the order in which they run. */
+/** Lists all lab test cases in the order in which they run. */
 public final class LinuxCases {
     private static final List<LinuxCase> ALL = List.of(
             new HostKvmCase(),
@@ -64,6 +64,6 @@ public final class LinuxCases {
         return Stream.concat(ALL.stream(), OTHERS.stream())
                 .filter(c -> c.name().equals(name))
                 .findFirst()
-                .orElseThrow(() -> new IllegalArgumentException("no case " + name));
+                .orElseThrow(() -> new IllegalArgumentException("there is no lab test case named " + name));
     }
 }

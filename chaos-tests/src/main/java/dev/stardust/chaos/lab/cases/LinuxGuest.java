@@ -5,7 +5,7 @@ import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.boot.BootSpec.Protocol;
 import dev.stardust.hypervisor.machine.MachineSpec;
 
-/** The machine in which most cases run Debian's kernel. */
+/** Defines the VM in which most lab test cases run Debian's kernel. */
 final class LinuxGuest {
     /** What the guests' first process says when it runs. */
     static final String UP = "INNER UP";

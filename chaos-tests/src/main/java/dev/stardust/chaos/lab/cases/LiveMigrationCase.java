@@ -24,8 +24,9 @@ import java.util.stream.IntStream;
 import org.agrona.BufferUtil;
 
 /**
- * A running Linux moves from one node to another while it writes to its disk and checks what it wrote. It goes on with
- * the right time, nothing lost and nothing twice, announces its address at its new port, and is reached there.
+ * Live-migrates a Linux guest between two nodes while it writes and verifies its disk. Afterwards the clock must be
+ * correct, and no write or heartbeat may be lost or repeated. The guest must be announced and reachable on its new
+ * bridge port.
  */
 final class LiveMigrationCase implements LinuxCase {
     private static final String VM = "linux";
@@ -109,7 +110,7 @@ final class LiveMigrationCase implements LinuxCase {
                 nodes.run(vm(lab, network));
                 md5 = move(lab, nodes, new BridgePorts(network.bridge()));
             }
-            LabContext.check(md5OfDisk(two).equals(md5), "the disk holds something else than Linux read");
+            LabContext.check(md5OfDisk(two).equals(md5), "the disk's content on the target host differs from what the guest read");
         }
     }
 
@@ -122,18 +123,17 @@ final class LiveMigrationCase implements LinuxCase {
         Set<String> oldTaps = ports.taps();
         Vms.Migration told = nodes.migrate(VM, NodePair.TWO);
         long beatAtSwitch = lastBeat(after.lines());
-        lab.note(told.rounds().size() + " rounds, " + told.bytes() / 1024 + " KiB, stood still "
-                + told.pausedUs() / 1000 + " ms, all " + told.totalMs() + " ms");
+        lab.note(told.rounds().size() + " rounds, " + told.bytes() / 1024 + " KiB, paused " + told.pausedUs() / 1000 + " ms, total " + told.totalMs() + " ms");
         awaitAnnouncement(ports, oldTaps);
         long now = offsetS(after.await("beat " + (beatAtSwitch + BEATS) + " "));
-        LabContext.check(Math.abs(now - offsetS) <= TOLERANCE_S, "its clock is " + (now - offsetS) + " s off");
+        LabContext.check(Math.abs(now - offsetS) <= TOLERANCE_S, "the guest's clock is off by " + (now - offsetS) + " s after the migration");
         TcpTransfer.send(GUEST, END_PORT, 1);
         String disk = after.await("disk: ");
         List<String> lines = after.lines();
         long last = lastBeat(lines);
-        LabContext.check(lines.contains("all " + last + " blocks are right"), "a block of the disk is wrong");
-        LabContext.check(lines.contains("memory is right"), "the memory is wrong");
-        LabContext.check(lines.stream().noneMatch(l -> l.startsWith("wrong: ")), "a block was read back wrong");
+        LabContext.check(lines.contains("all " + last + " blocks are right"), "a disk block is corrupt after the migration");
+        LabContext.check(lines.contains("memory is right"), "the guest's memory is corrupt after the migration");
+        LabContext.check(lines.stream().noneMatch(l -> l.startsWith("wrong: ")), "the guest read back a corrupt disk block");
         List<Long> beats = lines.stream()
                 .filter(l -> l.startsWith("beat "))
                 .map(LiveMigrationCase::number)
@@ -142,7 +142,7 @@ final class LiveMigrationCase implements LinuxCase {
                 beats.equals(IntStream.rangeClosed(1, (int) last)
                         .mapToObj(Long::valueOf)
                         .toList()),
-                "beats are lost or twice: " + beats);
+                "heartbeats are missing or repeated: " + beats);
         awaitEnded(nodes);
         lab.note(last + " beats");
         return disk.split(" ")[1];
@@ -168,7 +168,7 @@ final class LiveMigrationCase implements LinuxCase {
             vm = nodes.vm(VM);
         }
         LabContext.check(
-                vm.host().equals(NodePair.TWO) && vm.epoch() == 2, "the cluster holds the VM elsewhere: " + vm);
+                vm.host().equals(NodePair.TWO) && vm.epoch() == 2, "the cluster state should show the VM on the target host at epoch 2, but shows " + vm);
     }
 
     private static ObjectNode vm(LabContext lab, Network network) {

@@ -11,7 +11,7 @@ import java.util.HexFormat;
 import java.util.Random;
 import org.agrona.concurrent.UnsafeBuffer;
 
-/** A disk in memory. */
+/** A block device that is backed by memory. */
 final class MemoryDisk implements BlockBackend {
     private final UnsafeBuffer bytes;
 

@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/** The guest of a case under QEMU's microvm: the peer in measurements. */
+/** Runs a lab test case's guest under QEMU's microvm, for comparison in benchmarks. */
 final class MicrovmGuest implements AutoCloseable {
     /** Folder of {@link GuestTools} with QEMU, beside the discs. */
     static final String QEMU = "qemu";
@@ -61,7 +61,7 @@ final class MicrovmGuest implements AutoCloseable {
         while (!lines(serial).contains(wanted)) {
             if (!process.isAlive() || System.nanoTime() > end) {
                 String how =
-                        process.isAlive() ? "in " + limitS + " s" : "before QEMU ended with " + process.exitValue();
+                        process.isAlive() ? "in " + limitS + " s" : "before QEMU exited with code " + process.exitValue();
                 throw new CaseFailure("QEMU's guest did not write '" + wanted + "' " + how + ": "
                         + Files.readString(output) + "\n" + String.join("\n", lines(serial)));
             }
@@ -83,7 +83,7 @@ final class MicrovmGuest implements AutoCloseable {
     public void close() {
         process.destroyForcibly();
         try {
-            LabContext.check(process.waitFor(10, TimeUnit.SECONDS), "QEMU did not end");
+            LabContext.check(process.waitFor(10, TimeUnit.SECONDS), "QEMU did not exit after SIGKILL");
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

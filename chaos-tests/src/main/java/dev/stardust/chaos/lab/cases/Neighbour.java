@@ -8,7 +8,7 @@ import java.net.ServerSocket;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 
-/** A machine that is not the guest's host: a guest sends to it, and it to the guest. */
+/** A network peer in its own namespace that exchanges TCP data with a guest in both directions. */
 final class Neighbour {
     /** What the guest has to do: {@code meet NAME ADDRESS} for each neighbour. */
     static final String COMMANDS =
@@ -60,12 +60,12 @@ final class Neighbour {
     void exchange(LabGuest guest, String seenAs, String address, int port) throws Exception {
         String sent = guest.awaitLine(name + " sent: ").split(" ")[2];
         TcpTransfer.Received received = await(server);
-        LabContext.check(received.md5().equals(sent), "something else arrived at the neighbour");
-        LabContext.check(received.from().equals(seenAs), "the guest is seen as " + received.from());
+        LabContext.check(received.md5().equals(sent), "the data that the peer received differs from what the guest sent");
+        LabContext.check(received.from().equals(seenAs), "the peer saw the guest's address as " + received.from() + ", not " + seenAs);
         guest.awaitLine(name + " listening");
         String back = await(NamespaceThread.start(place, () -> TcpTransfer.send(address, port, SENT_BYTES)));
         LabContext.check(
-                guest.awaitLine(name + " got: ").split(" ")[2].equals(back), "something else arrived in the guest");
+                guest.awaitLine(name + " got: ").split(" ")[2].equals(back), "the data that the guest received differs from what the peer sent");
     }
 
     private static <T> T await(FutureTask<T> task) throws Exception {

@@ -13,9 +13,9 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * Linux with two networks. Behind the node's NAT it gets its address by DHCP, reaches the host, and under the host's address
- * somebody outside, who reaches it by a forwarded port. On a bridge that the host has it reaches the host, and it and another
- * machine there reach each other. Afterwards nothing of it is left on the host but that bridge.
+ * Tests a Linux guest with a NAT network and a bridged network. Through NAT, the guest must get a DHCP lease, reach the
+ * host and an outside peer, and be reachable on a forwarded port. On an existing bridge, it must reach the host and
+ * exchange data with a peer. Afterwards only that bridge may remain on the host.
  */
 final class NetworksCase implements LinuxCase {
     private static final String VM = "linux";
@@ -91,12 +91,12 @@ final class NetworksCase implements LinuxCase {
             } finally {
                 host.detach(VM);
             }
-            LabContext.check(GuestNetwork.exists(bridge.bridge()), "a bridge that is not ours is gone");
+            LabContext.check(GuestNetwork.exists(bridge.bridge()), "detaching the VM removed a bridge that Stardust did not create");
         }
-        LabContext.check(!GuestNetwork.exists(GuestNetwork.NAT_BRIDGE), "the bridge of the NAT is left behind");
+        LabContext.check(!GuestNetwork.exists(GuestNetwork.NAT_BRIDGE), "the NAT bridge still exists after the VM was detached");
         LabContext.check(
                 !new ProcessRunner().run("nft", "list", "tables").contains(GuestNetwork.NAT_BRIDGE),
-                "the rules are left behind");
+                "the nftables rules still exist after the VM was detached");
     }
 
     private static NicSpec nat() {
@@ -106,7 +106,7 @@ final class NetworksCase implements LinuxCase {
     private static void behindNat(LabGuest guest, GuestNic nic, Neighbour stranger) throws Exception {
         LabContext.check(
                 guest.awaitLine("dhcp: ").equals("dhcp: " + nic.address() + " via " + nic.gateway()),
-                "DHCP gave something else than " + nic);
+                "the guest's DHCP lease does not match " + nic);
         guest.awaitLine("nat pinged the host");
         stranger.exchange(guest, HOST_OUTSIDE, HOST_OUTSIDE, FORWARDED);
     }
@@ -114,7 +114,7 @@ final class NetworksCase implements LinuxCase {
     private static void onBridge(LabGuest guest, Neighbour neighbour) throws Exception {
         LabContext.check(
                 guest.awaitLine("bridged address: ").equals("bridged address: " + MAC_ON_BRIDGE),
-                "the MAC is not as given");
+                "the guest's MAC address differs from the configured one");
         guest.awaitLine("bridged pinged the host");
         neighbour.exchange(guest, GUEST_ON_BRIDGE, GUEST_ON_BRIDGE, Neighbour.GUEST_PORT);
     }

@@ -15,7 +15,10 @@ import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Two whole nodes of one cluster in this JVM: two actor systems, two voters, two media drivers, workers in-process. */
+/**
+ * Runs a cluster of two complete nodes inside this JVM. Each is a voter with its own actor system, Aeron media driver
+ * and in-process workers.
+ */
 final class NodePair implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodePair.class);
 
@@ -120,7 +123,7 @@ final class NodePair implements AutoCloseable {
         } catch (ExecutionException e) {
             throw new IOException(e.getCause().getMessage(), e.getCause());
         } catch (TimeoutException e) {
-            throw new IOException("a node has not answered within " + LIMIT_S + " s", e);
+            throw new IOException("a node did not respond within " + LIMIT_S + " s", e);
         }
     }
 

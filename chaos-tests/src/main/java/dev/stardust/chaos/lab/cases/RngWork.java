@@ -6,7 +6,7 @@ import dev.stardust.hypervisor.machine.DevicePart;
 import dev.stardust.hypervisor.ratelimit.RateLimit;
 import dev.stardust.hypervisor.virtio.rng.RngDevice;
 
-/** Linux takes random bytes from the host, other ones each time. */
+/** Checks that a Linux guest gets different random bytes from virtio-rng on each read. */
 final class RngWork implements DeviceWork {
     static final String COMMANDS =
             """
@@ -23,9 +23,9 @@ final class RngWork implements DeviceWork {
 
     @Override
     public void check(LabGuest guest) {
-        LabContext.check(guest.awaitLine("rng source: ").contains("virtio_rng"), "Linux uses another source");
+        LabContext.check(guest.awaitLine("rng source: ").contains("virtio_rng"), "the guest does not use virtio-rng as its hardware random source");
         String first = guest.awaitLine("rng first: ").split(" ")[2];
         String second = guest.awaitLine("rng second: ").split(" ")[2];
-        LabContext.check(!first.equals(second), "the same bytes came twice");
+        LabContext.check(!first.equals(second), "virtio-rng returned the same bytes twice");
     }
 }

@@ -18,7 +18,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.List;
 import org.agrona.BufferUtil;
 
-/** Linux lives on a root of ext4 that is a volume of the chunk store; afterwards its file system is sound. */
+/** Boots Linux with an ext4 root on a chunk store volume. The file system must be consistent afterwards. */
 final class RootCase implements LinuxCase {
     private static final int COPY_BYTES = 256 << 10;
 
@@ -57,7 +57,7 @@ final class RootCase implements LinuxCase {
             VolumeBlockBackend disk = opener.open(extents, lab.folder().resolve("root.delta"), false);
             LabGuest guest = lab.start(
                     LinuxGuest.spec(lab, "linux").withDisks(List.of(new MachineSpec.Disk("root", false))), disk);
-            LabContext.check(guest.awaitLine("root: ").equals("root: ext4"), "the root is something else");
+            LabContext.check(guest.awaitLine("root: ").equals("root: ext4"), "the guest's root file system is not ext4");
             String sum = guest.awaitLine("wrote: ").split(" ")[1];
             guest.awaitEnd();
             copy(disk, lab.files().result());

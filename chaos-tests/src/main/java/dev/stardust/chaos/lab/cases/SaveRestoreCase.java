@@ -6,7 +6,10 @@ import dev.stardust.chaos.lab.LinuxCase;
 import dev.stardust.hypervisor.machine.KvmMachine;
 import dev.stardust.hypervisor.machine.MachineState;
 
-/** A running Linux is saved, lies about for a while, goes on in another machine, and knows what time it is. */
+/**
+ * Saves a running Linux guest and restores it into another VM a few seconds later. Its memory must be intact and its
+ * clock correct.
+ */
 final class SaveRestoreCase implements LinuxCase {
     private static final int AWAY_MS = 3_000;
     private static final long TOLERANCE_S = 2;
@@ -43,11 +46,11 @@ final class SaveRestoreCase implements LinuxCase {
         second.machine().restoreState(state);
         GuestRam.copy(from.memory(), second.machine().memory());
         second.resume();
-        LabContext.check(second.awaitLine("tick ").compareTo("tick 3") > 0, "it began anew instead of going on");
+        LabContext.check(second.awaitLine("tick ").compareTo("tick 3") > 0, "the restored guest did not continue from its saved state");
         long now = offsetS(second.awaitLine("tick 12 at "));
         LabContext.check(
                 Math.abs(now - offsetS) <= TOLERANCE_S,
-                "its clock is " + (now - offsetS) + " s off after " + AWAY_MS + " ms away");
+                "the guest's clock is off by " + (now - offsetS) + " s after a pause of " + AWAY_MS + " ms");
         second.awaitLine("memory is right");
         second.awaitEnd();
     }

@@ -17,8 +17,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * A node runs an image on KVM. The second VM is spared its boot, a third is a clone; all share a worker, and each has a name, an address and
- * random numbers of its own.
+ * Tests cached boot on KVM. The first VM of an image boots normally, the second starts from the cached boot, and the
+ * third is a clone. All must share a worker, yet have their own host name, addresses and random numbers.
  */
 final class SavedBootCase implements LinuxCase {
     private static final int LOOK_MS = 500;
@@ -77,10 +77,10 @@ final class SavedBootCase implements LinuxCase {
                         .map(words -> words[at])
                         .distinct()
                         .count();
-                LabContext.check(kinds == (word == 2 ? 1 : 3), "word " + word + " of " + said);
+                LabContext.check(kinds == (word == 2 ? 1 : 3), "the VMs must share one boot but differ in MAC, UUID and IP address; field " + word + " is wrong in " + said);
             }
             Vms.Vm[] vms = NodePair.await(node.ask(Vms.LIST, null));
-            LabContext.check(Stream.of(vms).map(Vms.Vm::worker).distinct().count() == 1, "they have several workers");
+            LabContext.check(Stream.of(vms).map(Vms.Vm::worker).distinct().count() == 1, "the VMs should share one worker, but use several");
             lab.note(said);
             for (Vms.Vm vm : vms) {
                 NodePair.await(node.ask(Vms.REMOVE, null, "vm", vm.name(), "force", "true"));

@@ -5,7 +5,7 @@ import dev.stardust.chaos.lab.LabGuest;
 import dev.stardust.chaos.lab.LinuxCase;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 
-/** Linux finds both CPUs and runs work on each. */
+/** Checks that a Linux guest with two vCPUs runs processes on both. */
 final class SmpCase implements LinuxCase {
     @Override
     public String name() {

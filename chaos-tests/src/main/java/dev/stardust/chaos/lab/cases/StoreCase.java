@@ -12,7 +12,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 
-/** A chunk store at work on the lab's third disk, without any guest, until the lab is switched off. */
+/** Runs a chunk store workload on the lab machine's third disk until the power is cut. This case starts no guest. */
 public final class StoreCase implements LinuxCase {
     private static final int TIMEOUT_S = 30;
 

@@ -12,7 +12,7 @@ import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.Random;
 
-/** Bytes over a TCP connection, known by their digest. */
+/** Sends and receives test data over TCP, and returns its MD5 digest for comparison. */
 final class TcpTransfer {
     /** As long as most cases have: a server waits from before its guest boots. */
     private static final int LIMIT_MS = 120_000;
@@ -20,10 +20,10 @@ final class TcpTransfer {
     private TcpTransfer() {}
 
     /**
-     * What arrived.
+     * The result of receiving one connection's data.
      *
      * @param from the sender's address as the receiver sees it
-     * @param md5 hex
+     * @param md5 the digest of the data, in hex
      */
     record Received(String from, String md5) {}
 

@@ -10,7 +10,7 @@ import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Our own test guest, on a KVM that is hardware to it. */
+/** Runs Stardust's minimal test guest on a KVM with real or emulated hardware virtualization. */
 final class TestGuestCase implements LinuxCase {
     private static final String ELF = "/dev/stardust/hypervisor/guest/test-guest.elf";
     private static final int MEMORY_MIB = 32;
@@ -30,7 +30,7 @@ final class TestGuestCase implements LinuxCase {
                 .withBoot(BootSpec.of(elf, "run_s=3 hb_ms=50")));
         guest.awaitLine("ready");
         guest.awaitEnd();
-        LabContext.check(guest.lines().stream().anyMatch(l -> l.startsWith("hb n=4 ")), "fewer than four heartbeats");
+        LabContext.check(guest.lines().stream().anyMatch(l -> l.startsWith("hb n=4 ")), "the test guest printed fewer than four heartbeats");
         LabContext.check(guest.lines().stream().noneMatch(l -> l.startsWith("error")), "the guest found errors");
     }
 }

@@ -11,7 +11,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
-/** Processor time of this process's threads, by name ({@code proc(5)}). */
+/** The CPU time of this process's threads by thread name, read from {@code /proc}. */
 record ThreadTimes(Map<String, Long> ticks) {
     private static final int TICKS_A_SECOND = 100;
     private static final int UTIME = 11;

@@ -15,7 +15,7 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Random;
 
-/** Linux reaches a program of the host over vsock, and is reached by one; what is echoed is what was sent. */
+/** Checks vsock connections in both directions between a Linux guest and its host, by echoing data. */
 final class VsockWork implements DeviceWork {
     private static final int ECHO_BYTES = 256 << 10;
     private static final int PART_BYTES = 64 << 10;
@@ -96,6 +96,6 @@ final class VsockWork implements DeviceWork {
             received.limit(at + PART_BYTES);
             while (received.hasRemaining() && channel.read(received) >= 0) {}
         }
-        LabContext.check(Arrays.equals(sent, received.array()), "the guest echoed something else");
+        LabContext.check(Arrays.equals(sent, received.array()), "the data that the guest echoed over vsock differs from what the host sent");
     }
 }

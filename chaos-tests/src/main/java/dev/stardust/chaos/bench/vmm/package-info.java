@@ -1,0 +1,2 @@
+/** Benchmarks Stardust's VMM against QEMU and a minimal VMM in C: start time, memory, boot time and I/O. */
+package dev.stardust.chaos.bench.vmm;

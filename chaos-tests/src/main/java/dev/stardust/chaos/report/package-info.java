@@ -1,0 +1,2 @@
+/** Formats the reports of benchmarks and soak tests, and summarizes test runs. */
+package dev.stardust.chaos.report;
