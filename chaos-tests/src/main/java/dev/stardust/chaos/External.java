@@ -13,9 +13,9 @@ public final class External {
     private External() {}
 
     /**
-     * Runs a program and gives its output.
+     * Runs a program and returns its standard output and standard error, combined.
      *
-     * @throws ToolException if it is missing, fails, or takes longer than {@code timeoutS} seconds
+     * @throws ToolException if the program is missing, fails, or takes longer than {@code timeoutS} seconds
      */
     public static String run(int timeoutS, List<String> command) {
         Path output = null;
@@ -53,7 +53,7 @@ public final class External {
         return find(program).isPresent();
     }
 
-    /** Where on the path a program is. */
+    /** Finds a program on the PATH. */
     public static Optional<Path> find(String program) {
         for (String folder : System.getenv().getOrDefault("PATH", "").split(":")) {
             Path file = Path.of(folder, program);
@@ -64,7 +64,7 @@ public final class External {
         return Optional.empty();
     }
 
-    /** Ends a process by SIGKILL and waits until it is gone; nothing when it never was. */
+    /** Kills a process with SIGKILL and waits for it to exit. Does nothing for null. */
     public static void end(Process process) {
         if (process == null) {
             return;

@@ -16,7 +16,7 @@ public final class Teardown implements AutoCloseable {
         Runtime.getRuntime().addShutdownHook(hook);
     }
 
-    /** Adds a step, before what it undoes is begun if that can fail half-way; gives it back. */
+    /** Registers a cleanup step and returns it. If the setup can fail half-way, register its cleanup first. */
     public <T extends AutoCloseable> T add(T step) {
         synchronized (steps) {
             steps.push(step);
@@ -36,7 +36,7 @@ public final class Teardown implements AutoCloseable {
             try {
                 step.close();
             } catch (Exception e) {
-                // The other steps matter no less.
+                // The remaining steps must still run.
                 LOG.warn("a cleanup step failed: {}", e.toString());
             }
         }

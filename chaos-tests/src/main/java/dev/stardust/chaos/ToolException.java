@@ -7,16 +7,16 @@ package dev.stardust.chaos;
 public final class ToolException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    /** Exit code of what we did wrong ourselves. */
+    /** Exit code for a failed check or an internal error. */
     public static final int INTERNAL = 1;
 
-    /** Exit code when an option cannot be. */
+    /** Exit code for an invalid option. */
     public static final int USAGE = 2;
 
-    /** Exit code when something of that name is there already. */
+    /** Exit code when a resource with the same name already exists. */
     public static final int CONFLICT = 4;
 
-    /** Exit code when something did not happen in time. */
+    /** Exit code for a timeout. */
     public static final int TIMEOUT = 5;
 
     /** Exit code when a prerequisite is missing. */
@@ -38,7 +38,7 @@ public final class ToolException extends RuntimeException {
         return exitCode;
     }
 
-    /** Fails a run of which something does not hold. */
+    /** Fails the run with the given message unless the condition is true. */
     public static void require(boolean holds, String otherwise) {
         if (!holds) {
             throw new ToolException(INTERNAL, otherwise);

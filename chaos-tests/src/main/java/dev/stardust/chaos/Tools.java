@@ -27,8 +27,12 @@ public final class Tools implements Callable<Integer> {
 
     public static int run(String... args) {
         CommandLine line = new CommandLine(new Tools())
-                .addSubcommand(group("bench", "Run a benchmark and write its report to target/reports/.", Benches.all()))
-                .addSubcommand(group("soak", "Run a soak test (a long-running stress test) and write its report to target/reports/.", Soaks.all()))
+                .addSubcommand(
+                        group("bench", "Run a benchmark and write its report to target/reports/.", Benches.all()))
+                .addSubcommand(group(
+                        "soak",
+                        "Run a soak test (a long-running stress test) and write its report to target/reports/.",
+                        Soaks.all()))
                 .addSubcommand(new SimulateCommand())
                 .addSubcommand(new ChaosCommand());
         line.setExecutionExceptionHandler((failure, command, parsed) -> {
@@ -45,7 +49,11 @@ public final class Tools implements Callable<Integer> {
     private static CommandLine group(String name, String about, Map<String, Callable<Integer>> members) {
         CommandLine group = new CommandLine(new Group());
         group.setCommandName(name);
-        group.getCommandSpec().usageMessage().description(about).footerHeading("%nExample:%n").footer("  ./stardust " + name + " store");
+        group.getCommandSpec()
+                .usageMessage()
+                .description(about)
+                .footerHeading("%nExample:%n")
+                .footer("  ./stardust " + name + " store");
         members.forEach(group::addSubcommand);
         return group;
     }
@@ -64,7 +72,8 @@ public final class Tools implements Callable<Integer> {
         public Integer call() {
             throw new ParameterException(
                     spec.commandLine(),
-                    "missing name: choose one of " + String.join(", ", spec.subcommands().keySet()));
+                    "missing name: choose one of "
+                            + String.join(", ", spec.subcommands().keySet()));
         }
     }
 }

@@ -10,7 +10,7 @@ import java.util.concurrent.Callable;
 public final class Benches {
     private Benches() {}
 
-    /** Name to command. */
+    /** Returns the commands by name. */
     public static Map<String, Callable<Integer>> all() {
         Map<String, Callable<Integer>> all = new TreeMap<>();
         all.put("cluster", new ClusterCommand());

@@ -36,8 +36,8 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust bench cluster --vms 200",
-        description =
-                "Measure scheduling speed: place 1,000,000 VMs on 10,000 simulated hosts, then deploy real" + " VMs on three nodes. Needs KVM.")
+        description = "Measure scheduling speed: place 1,000,000 VMs on 10,000 simulated hosts, then deploy real"
+                + " VMs on three nodes. Needs KVM.")
 final class ClusterCommand implements Callable<Integer> {
     private static final int HOSTS = 10_000;
     private static final int PLACED = 1_000_000;
@@ -83,7 +83,8 @@ final class ClusterCommand implements Callable<Integer> {
         Arrays.sort(tookNs);
         return String.format(
                 Locale.ROOT,
-                "The placer alone, %,d VMs on %,d hosts, a quarter of them in spread groups: %,.0f" + " placements per second, p99 %.3f ms.",
+                "The placer alone, %,d VMs on %,d hosts, a quarter of them in spread groups: %,.0f"
+                        + " placements per second, p99 %.3f ms.",
                 PLACED,
                 HOSTS,
                 PLACED / (Arrays.stream(tookNs).sum() / 1e9),
@@ -113,11 +114,13 @@ final class ClusterCommand implements Callable<Integer> {
                             TreeMap::new,
                             Collectors.counting()));
             if (!states.keySet().equals(Set.of("running"))) {
-                throw new ToolException(ToolException.INTERNAL, "some deployed VMs are not running; VMs by state: " + states);
+                throw new ToolException(
+                        ToolException.INTERNAL, "some deployed VMs are not running; VMs by state: " + states);
             }
             return String.format(
                     Locale.ROOT,
-                    "One deploy through three voters on this machine: %,d test guests were running on KVM after" + " %.1f s, %.0f per second.",
+                    "One deploy through three voters on this machine: %,d test guests were running on KVM after"
+                            + " %.1f s, %.0f per second.",
                     vms,
                     seconds,
                     vms / seconds);

@@ -9,22 +9,22 @@ import java.io.IOException;
  * other.
  */
 interface Contender {
-    /** What the report calls it. */
+    /** The row label in the report. */
     String name();
 
-    /** Starts a fresh guest; returns once it works. */
+    /** Starts a new guest and returns once its workload runs. */
     void start() throws IOException;
 
-    /** Its whole serial output since {@link #start}, wherever it ran. */
+    /** The guest's serial output since {@link #start}, from all hosts. */
     GuestLog log() throws IOException;
 
-    /** The host that it is on. */
+    /** The guest's current host. */
     Namespace host();
 
-    /** Moves it; returns once it runs in the other host. */
+    /** Migrates the guest and returns once it runs on the other host. */
     Moved move() throws IOException;
 
-    /** Ends the guest, nothing when there is none. */
+    /** Removes the guest, if there is one. */
     void end();
 
     /**
@@ -40,6 +40,6 @@ interface Contender {
      */
     record Moved(long totalMs, long sendingMs, long ramBytes, long diskBytes, long pausedUs, String note) {}
 
-    /** Does before a move what is no part of it, and would disturb it. */
+    /** Does setup work before a migration, so that it does not distort the measurement. */
     default void prepare() throws IOException {}
 }

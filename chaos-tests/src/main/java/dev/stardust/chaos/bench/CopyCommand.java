@@ -29,17 +29,26 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust bench copy --mib 16 --rounds 5",
-        description = "Compare the throughput of 'stardust cp' and 'stardust exec' with that of scp and ssh, to" + " and from a guest.")
+        description = "Compare the throughput of 'stardust cp' and 'stardust exec' with that of scp and ssh, to"
+                + " and from a guest.")
 final class CopyCommand implements Callable<Integer> {
     private static final int START_MS = 120_000;
     private static final int BUILD_S = 900;
     private static final int COPY_S = 300;
     private static final int MIB = 1 << 20;
 
-    @Option(names = "--mib", paramLabel = "N", defaultValue = "64", description = "Copy N MiB each time, from 1 to 1024 (default: 64).")
+    @Option(
+            names = "--mib",
+            paramLabel = "N",
+            defaultValue = "64",
+            description = "Copy N MiB each time, from 1 to 1024 (default: 64).")
     private int mib;
 
-    @Option(names = "--rounds", paramLabel = "N", defaultValue = "3", description = "Repeat each copy N times (default: 3).")
+    @Option(
+            names = "--rounds",
+            paramLabel = "N",
+            defaultValue = "3",
+            description = "Repeat each copy N times (default: 3).")
     private int rounds;
 
     @Spec
@@ -48,7 +57,8 @@ final class CopyCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         if (rounds < 1 || mib < 1 || mib > 1024) {
-            throw new ParameterException(spec.commandLine(), "--rounds must be at least 1, and --mib must be between 1 and 1024");
+            throw new ParameterException(
+                    spec.commandLine(), "--rounds must be at least 1, and --mib must be between 1 and 1024");
         }
         Report report = new Report(
                 "bench-copy",
@@ -116,7 +126,9 @@ final class CopyCommand implements Callable<Integer> {
             table.row(what, figure(medians[0]), figure(medians[1]), figure(medians[0] / medians[1]));
         });
         shell.run(COPY_S, "cmp file a; cmp file b");
-        report.add("Each command copies " + mib + " MiB of random bytes, and its time includes process start-up. The two tools alternate and" + " use the same guest. OpenSSH encrypts the data, which costs more in an emulated guest.");
+        report.add("Each command copies " + mib
+                + " MiB of random bytes, and its time includes process start-up. The two tools alternate and"
+                + " use the same guest. OpenSSH encrypts the data, which costs more in an emulated guest.");
         report.add(table);
     }
 

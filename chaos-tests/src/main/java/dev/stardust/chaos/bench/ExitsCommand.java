@@ -30,13 +30,18 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust bench exits --runs 3",
-        description = "Compare the round-trip time of a VM exit to user space in Stardust's VMM and in a C" + " program. Needs KVM.")
+        description = "Compare the round-trip time of a VM exit to user space in Stardust's VMM and in a C"
+                + " program. Needs KVM.")
 final class ExitsCommand implements Callable<Integer> {
     private static final String JAVA_MAIN = "dev.stardust.hypervisor.machine.ExitBench";
     private static final int RUN_TIMEOUT_S = 120;
     private static final Pattern FIGURE = Pattern.compile("(?m)^(?:c|java) exit_us=([0-9]{1,9}\\.[0-9]{1,3})$");
 
-    @Option(names = "--runs", paramLabel = "N", defaultValue = "9", description = "Run each program N times (default: 9).")
+    @Option(
+            names = "--runs",
+            paramLabel = "N",
+            defaultValue = "9",
+            description = "Run each program N times (default: 9).")
     private int runs;
 
     @Spec
@@ -49,7 +54,10 @@ final class ExitsCommand implements Callable<Integer> {
         }
         GuestRunner.requireKvm("the round trip of a VM exit", "");
         Report report = new Report(
-                "bench-exits", "Exit round trip: Java compared with C", "./stardust bench exits --runs " + runs, System.out);
+                "bench-exits",
+                "Exit round trip: Java compared with C",
+                "./stardust bench exits --runs " + runs,
+                System.out);
         report.add(MachineDescription.text());
         Path folder = Files.createTempDirectory("stardust-exits-");
         try {
@@ -68,7 +76,7 @@ final class ExitsCommand implements Callable<Integer> {
         List<Double> javaUs = new ArrayList<>();
         ReportTable each = new ReportTable("run", "C us", "Java us");
         for (int run = 1; run <= runs; run++) {
-            // In turns and each first in turn, so that a busy spell of the machine hits both.
+            // Alternate the order, so that a period of load on the machine affects both programs.
             if (run % 2 == 1) {
                 cUs.add(figure(External.run(RUN_TIMEOUT_S, c)));
                 javaUs.add(figure(External.run(RUN_TIMEOUT_S, java)));
@@ -78,7 +86,10 @@ final class ExitsCommand implements Callable<Integer> {
             }
             each.row(Integer.toString(run), us(cUs.get(run - 1)), us(javaUs.get(run - 1)));
         }
-        report.add("A guest in 64-bit kernel mode executes `out` in a loop. Each VM exit returns to the" + " program, which re-enters the guest with `KVM_RUN`. A run is 500 batches of 100 exits, and" + " its result is the median batch. The two programs alternate. Sources:" + " `benchmarks/exits/exits.c` and `ExitBench` in hypervisor-native.");
+        report.add("A guest in 64-bit kernel mode executes `out` in a loop. Each VM exit returns to the"
+                + " program, which re-enters the guest with `KVM_RUN`. A run is 500 batches of 100 exits, and"
+                + " its result is the median batch. The two programs alternate. Sources:"
+                + " `benchmarks/exits/exits.c` and `ExitBench` in hypervisor-native.");
         report.add(each);
         Summary cs = Summary.of(cUs);
         Summary js = Summary.of(javaUs);
@@ -107,11 +118,12 @@ final class ExitsCommand implements Callable<Integer> {
         return command;
     }
 
-    /** The figure in a program's output. */
+    /** Parses the time per exit from a program's output. */
     static double figure(String output) {
         Matcher found = FIGURE.matcher(output);
         if (!found.find()) {
-            throw new ToolException(ToolException.INTERNAL, "the benchmark program printed no exit_us value: " + output.strip());
+            throw new ToolException(
+                    ToolException.INTERNAL, "the benchmark program printed no exit_us value: " + output.strip());
         }
         return Double.parseDouble(found.group(1));
     }

@@ -21,12 +21,12 @@ final class GuestSpec {
 
     private GuestSpec() {}
 
-    /** Fill and working set are 128 MiB together, 32 of which are written at 100 MiB a second. */
+    /** The command line of a busy guest. It uses 128 MiB, and rewrites 32 MiB of that at 100 MiB/s. */
     static String commandLine(long seed) {
         return commandLine(seed, true);
     }
 
-    /** One that is not busy has as much memory filled, and only watches the time. */
+    /** An idle guest fills as much memory as a busy one, but then only watches the clock. */
     static String commandLine(long seed, boolean busy) {
         return "fill_mib=96 ws_mib=32 " + (busy ? "rate_mibs=100 disk_kibs=256" : "rate_mibs=0")
                 + " random_pct=50 hb_ms=" + HEARTBEAT_MS + " tick_us=1000 seed=" + seed;
@@ -42,7 +42,7 @@ final class GuestSpec {
         }
     }
 
-    /** Writes a disk image: runs of random bytes and of zeros in turn, the same each time. */
+    /** Writes a deterministic disk image in which random data and zeros alternate. */
     static void writeDisk(Path file) throws IOException {
         Random random = new Random(DISK_SEED);
         byte[] run = new byte[RUN_BYTES];

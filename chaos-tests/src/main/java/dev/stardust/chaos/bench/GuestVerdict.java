@@ -13,12 +13,12 @@ import java.util.List;
  */
 record GuestVerdict(long gapUs, long idleGapUs, String wrong) {
     /**
-     * Judges.
+     * Evaluates one migration.
      *
-     * @param log its whole serial output, up to the second heartbeat after at least
-     * @param idleFrom number of the heartbeat before the quiet second
-     * @param before number of the last heartbeat before the migration
-     * @param after number of the second heartbeat after it
+     * @param log the guest's serial output, at least up to heartbeat {@code after}
+     * @param idleFrom the number of the heartbeat before the quiet second
+     * @param before the number of the last heartbeat before the migration
+     * @param after the number of the second heartbeat after the migration
      */
     static GuestVerdict of(GuestLog log, long idleFrom, long before, long after) {
         List<Heartbeat> all = log.heartbeats();
@@ -54,7 +54,7 @@ record GuestVerdict(long gapUs, long idleGapUs, String wrong) {
         if (last.errors() != 0) {
             return "the guest counts " + last.errors() + " errors";
         }
-        // An idle guest has never read one.
+        // An idle guest never reads its disk.
         if (at.diskChecked() > 0 && last.diskChecked() <= at.diskChecked()) {
             return "the guest has read back no disk block since the migration began";
         }

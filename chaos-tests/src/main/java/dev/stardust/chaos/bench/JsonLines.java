@@ -18,9 +18,9 @@ final class JsonLines {
     private final Deque<JsonNode> messages = new ArrayDeque<>();
 
     /**
-     * Takes what has come in.
+     * Consumes received bytes.
      *
-     * @throws IllegalArgumentException if a line is no JSON object or longer than 1 MiB
+     * @throws IllegalArgumentException if a line is not a JSON object or is longer than 1 MiB
      */
     void accept(ByteBuffer bytes) {
         while (bytes.hasRemaining()) {

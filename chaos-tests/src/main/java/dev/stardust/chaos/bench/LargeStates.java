@@ -33,10 +33,10 @@ record LargeStates(LocalCluster cluster, Consumer<String> type) {
                     type.accept("clone large-1 --name next");
                     speaks("next");
                 });
-                LocalCluster.await(
-                        "the clone's memory is fully loaded", LIMIT_MS, () -> Stream.of(bases.toFile().list())
-                                .filter(ArrivingFile::is)
-                                .allMatch(name -> Files.exists(bases.resolve(name.replace(ArrivingFile.END, "")))));
+                LocalCluster.await("the clone's memory is fully loaded", LIMIT_MS, () -> Stream.of(
+                                bases.toFile().list())
+                        .filter(ArrivingFile::is)
+                        .allMatch(name -> Files.exists(bases.resolve(name.replace(ArrivingFile.END, "")))));
             });
             type.accept("rm --force next");
             for (String file : bases.toFile().list()) {

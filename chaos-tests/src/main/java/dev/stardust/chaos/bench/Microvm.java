@@ -9,7 +9,7 @@ import java.util.List;
 public final class Microvm {
     public static final String PROGRAM = "qemu-system-x86_64";
 
-    /** What the peer is: kept in the reports. {@code -cpu host} alone aborts on some KVMs. */
+    /** The machine options, which the reports quote. Plain {@code -cpu host} makes QEMU abort on some KVM hosts. */
     public static final List<String> MACHINE = List.of(
             "-M",
             "microvm,acpi=off,rtc=off,pit=off,pic=on",
@@ -24,7 +24,7 @@ public final class Microvm {
 
     private Microvm() {}
 
-    /** The line by which it tells its version. */
+    /** The first line of QEMU's version output. */
     public static String version() {
         return External.run(VERSION_TIMEOUT_S, List.of(PROGRAM, "--version"))
                 .lines()
@@ -32,7 +32,7 @@ public final class Microvm {
                 .orElse("QEMU");
     }
 
-    /** The frequency of the guest's TSC, which a guest of a microvm must be told. */
+    /** The guest's TSC frequency, which a microvm guest needs on its command line. */
     public static int tscKhz() {
         try (KvmSystem kvm = KvmSystem.open();
                 KvmVm vm = kvm.createVm()) {

@@ -19,7 +19,7 @@ final class MigrateBench {
     private static final int BLOCK = 5;
     private static final int QUIET_MS = 1_000;
 
-    /** Two seconds: the working set has been rewritten by then, also that of a clone. */
+    /** Two seconds, by which time even a clone has rewritten its working set. */
     private static final int SETTLE_HEARTBEATS = 10;
 
     private static final int HEARTBEAT_TIMEOUT_MS = 30_000;
@@ -45,7 +45,7 @@ final class MigrateBench {
         }
     }
 
-    /** Migrates each contender's guest as many times as it says; gives the results by name. */
+    /** Runs the given number of migrations for each configuration, and returns the results by name. */
     Map<String, Result> run(Map<Contender, Integer> rounds) {
         rounds.keySet().forEach(c -> results.put(c.name(), new Result()));
         boolean more = true;
@@ -63,7 +63,7 @@ final class MigrateBench {
         return results;
     }
 
-    /** A fresh guest, moved some times; a failure ends the block. */
+    /** Starts a new guest and migrates it several times. A failure ends the block. */
     private void block(Contender contender, int times, Result result) {
         try {
             contender.start();
@@ -101,7 +101,7 @@ final class MigrateBench {
         Contender.Moved moved = contender.move();
         long wireBytes = sent.workBytes();
         long backBytes = back.workBytes();
-        // At the end of the move the log may lack what the target is about to write: two more from there.
+        // The log may still lack the target's first output, so wait for two more heartbeats.
         long after = awaitHeartbeat(contender, lastHeartbeat(contender) + 2);
         GuestVerdict verdict = GuestVerdict.of(contender.log(), quietFrom, before, after);
         return new Sample(moved, verdict, wireBytes, backBytes);
@@ -111,7 +111,7 @@ final class MigrateBench {
         return contender.log().last().map(Heartbeat::n).orElse(0L);
     }
 
-    /** Waits for heartbeat {@code n}; gives its number. */
+    /** Waits for heartbeat {@code n} and returns {@code n}. */
     private static long awaitHeartbeat(Contender contender, long n) throws IOException {
         LocalCluster.await(contender.name() + "'s guest prints heartbeat " + n, HEARTBEAT_TIMEOUT_MS, () -> {
             try {

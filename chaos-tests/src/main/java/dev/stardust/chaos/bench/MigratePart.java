@@ -36,7 +36,12 @@ final class MigratePart implements Callable<Integer> {
     private static final int QEMU_DEFAULT_DOWNTIME_MS = 300;
     private static final String OWN_STATUS = "/proc/self/status";
 
-    @Option(names = "--rounds", paramLabel = "N", defaultValue = "50", description = "Run N migrations for each row of the report, and N/5 for the extra QEMU configurations" + " (default: 50).")
+    @Option(
+            names = "--rounds",
+            paramLabel = "N",
+            defaultValue = "50",
+            description = "Run N migrations for each row of the report, and N/5 for the extra QEMU configurations"
+                    + " (default: 50).")
     private int rounds;
 
     @Option(
@@ -46,10 +51,7 @@ final class MigratePart implements Callable<Integer> {
             description = "Choose what to compare Stardust with: qemu or none (default: qemu).")
     private String peers;
 
-    @Option(
-            names = "--only-peers",
-            description = "Measure only QEMU, and write no report file.",
-            hidden = true)
+    @Option(names = "--only-peers", description = "Measure only QEMU, and write no report file.", hidden = true)
     private boolean onlyPeers;
 
     @Option(
@@ -86,7 +88,8 @@ final class MigratePart implements Callable<Integer> {
         report.add(MigrateReport.times(results));
         report.add(MigrateReport.bytes(results));
         if (withQemu()) {
-            report.add("QEMU: `" + String.join(" ", PeerMachine.here().words()) + "`, max-bandwidth 10 GB/s, downtime-limit " + downtimeMs + " ms unless the row states another.");
+            report.add("QEMU: `" + String.join(" ", PeerMachine.here().words())
+                    + "`, max-bandwidth 10 GB/s, downtime-limit " + downtimeMs + " ms unless the row states another.");
         }
         String complaints = MigrateReport.complaints(results);
         if (!complaints.isEmpty()) {
@@ -95,7 +98,7 @@ final class MigratePart implements Callable<Integer> {
         if (!onlyPeers) {
             report.write(Report.home());
         }
-        // What goes wrong with a peer is a finding.
+        // A failure of QEMU is reported, but does not fail the benchmark.
         results.keySet().removeIf(name -> !name.startsWith("Stardust"));
         return MigrateReport.complaints(results).isEmpty() ? 0 : ToolException.INTERNAL;
     }
@@ -121,14 +124,16 @@ final class MigratePart implements Callable<Integer> {
         for (String program : List.of("ip", "nsenter")) {
             if (!External.present(program)) {
                 throw new ToolException(
-                        ToolException.REFUSED, program + " is not installed. Run 'sudo apt-get install iproute2 util-linux'");
+                        ToolException.REFUSED,
+                        program + " is not installed. Run 'sudo apt-get install iproute2 util-linux'");
             }
         }
 
         if (withQemu() && !External.present(Microvm.PROGRAM)) {
             throw new ToolException(
                     ToolException.REFUSED,
-                    Microvm.PROGRAM + " is not installed. Run 'sudo apt-get install qemu-system-x86', or skip QEMU with --peers none");
+                    Microvm.PROGRAM
+                            + " is not installed. Run 'sudo apt-get install qemu-system-x86', or skip QEMU with --peers none");
         }
     }
 
@@ -146,7 +151,7 @@ final class MigratePart implements Callable<Integer> {
             addQemu(all, network, folder, image);
         }
         all.keySet().removeIf(contender -> !rows.matcher(contender.name()).find());
-        // Last, so that guests are ended before their nodes and networks.
+        // Registered last, so that guests are removed before their nodes and networks.
         all.keySet().forEach(c -> teardown.add(c::end));
         return all;
     }

@@ -10,11 +10,30 @@ import java.util.function.ToLongFunction;
 
 /** Formats the results of the migration benchmark as tables of median and worst values. */
 final class MigrateReport {
-    static final String METHOD = "One guest at a time migrates back and forth between two network namespaces on one bridge." + " The configurations alternate in blocks of five migrations. The guest has " + GuestSpec.MEMORY_MIB + " MiB of memory. It fills 128 MiB (half of each page is random) and rewrites 32 MiB at 100" + " MiB/s. It also writes to its disk (" + GuestSpec.DISK_MIB + " MiB) at 256 KiB/s and reads each block back. The guest verifies its own data. A migration" + " counts as \"right\" if the guest reports no error, no heartbeat is missing or repeated," + " and disk reads continue.\n\n*Total* runs from the request until the guest runs on the" + " target, and includes creating the target VM. *Sending* is the time spent in copy rounds," + " as Stardust or QEMU reports it. *Downtime* is measured by the guest: the longest gap" + " between two of its clock readings, minus the requested sleep, from the last heartbeat" + " before the migration to the second one after it. *Quiet* is the same measurement in the" + " second before the migration, and shows the host's own noise. An emulated guest's clock" + " stops while it is paused, so use *paused* there: the time from one QEMU stopping until" + " the other resumes, by QEMU's timestamps. *Wire* is the traffic that the source sent," + " counted at its veth, minus the idle traffic of the second before. *Back* is the traffic" + " that the source received. *RAM* and *disk* are the bytes of each that Stardust or QEMU" + " reports as sent. Stardust transfers the disk blocks that the guest has written; the two" + " QEMU processes share one disk file.";
+    static final String METHOD =
+            "One guest at a time migrates back and forth between two network namespaces on one bridge."
+                    + " The configurations alternate in blocks of five migrations. The guest has "
+                    + GuestSpec.MEMORY_MIB
+                    + " MiB of memory. It fills 128 MiB (half of each page is random) and rewrites 32 MiB at 100"
+                    + " MiB/s. It also writes to its disk (" + GuestSpec.DISK_MIB
+                    + " MiB) at 256 KiB/s and reads each block back. The guest verifies its own data. A migration"
+                    + " counts as \"right\" if the guest reports no error, no heartbeat is missing or repeated,"
+                    + " and disk reads continue.\n\n*Total* runs from the request until the guest runs on the"
+                    + " target, and includes creating the target VM. *Sending* is the time spent in copy rounds,"
+                    + " as Stardust or QEMU reports it. *Downtime* is measured by the guest: the longest gap"
+                    + " between two of its clock readings, minus the requested sleep, from the last heartbeat"
+                    + " before the migration to the second one after it. *Quiet* is the same measurement in the"
+                    + " second before the migration, and shows the host's own noise. An emulated guest's clock"
+                    + " stops while it is paused, so use *paused* there: the time from one QEMU stopping until"
+                    + " the other resumes, by QEMU's timestamps. *Wire* is the traffic that the source sent,"
+                    + " counted at its veth, minus the idle traffic of the second before. *Back* is the traffic"
+                    + " that the source received. *RAM* and *disk* are the bytes of each that Stardust or QEMU"
+                    + " reports as sent. Stardust transfers the disk blocks that the guest has written; the two"
+                    + " QEMU processes share one disk file.";
 
     private MigrateReport() {}
 
-    /** Times: a row a contender. */
+    /** The table of durations, with one row per configuration. */
     static ReportTable times(Map<String, Result> results) {
         ReportTable table = new ReportTable(
                 "",
@@ -49,7 +68,7 @@ final class MigrateReport {
         return table;
     }
 
-    /** Bytes: a row a contender, in units of 1,000,000. */
+    /** The table of transferred data in MB (10^6 bytes), with one row per configuration. */
     static ReportTable bytes(Map<String, Result> results) {
         ReportTable table =
                 new ReportTable("", "wire MB", "worst", "back MB", "worst", "RAM MB", "worst", "disk MB", "worst");
@@ -69,7 +88,7 @@ final class MigrateReport {
         return table;
     }
 
-    /** What was not right, a line each; empty when all was. */
+    /** Lists the problems, one per line. Empty if there were none. */
     static String complaints(Map<String, Result> results) {
         StringBuilder text = new StringBuilder();
         results.forEach((name, r) -> {

@@ -26,12 +26,13 @@ import picocli.CommandLine.Command;
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust bench podman",
-        description = "Run everyday commands with both Stardust and podman, and compare output, exit code and" + " duration.")
+        description =
+                "Run everyday commands with both Stardust and podman, and compare output, exit code and" + " duration.")
 final class PodmanCommand implements Callable<Integer> {
     private static final int START_MS = 120_000;
     private static final int BUILD_S = 900;
 
-    /** Containers without a network of their own, and with limits that any machine allows. */
+    /** Gives containers no network of their own, and ulimits that any machine allows. */
     private static final String SETTINGS =
             """
             [containers]
@@ -45,10 +46,14 @@ final class PodmanCommand implements Callable<Integer> {
     public Integer call() throws IOException, InterruptedException {
         if (!External.present("podman") || !External.present("slirp4netns")) {
             throw new ToolException(
-                    ToolException.REFUSED, "podman or slirp4netns is not installed. Run 'sudo apt-get install podman runc slirp4netns'");
+                    ToolException.REFUSED,
+                    "podman or slirp4netns is not installed. Run 'sudo apt-get install podman runc slirp4netns'");
         }
         Report report = new Report(
-                "bench-podman", "Everyday commands: Stardust compared with podman", "./stardust bench podman", System.out);
+                "bench-podman",
+                "Everyday commands: Stardust compared with podman",
+                "./stardust bench podman",
+                System.out);
         report.add(MachineDescription.text());
         List<String> wrong;
         try (Teardown teardown = new Teardown()) {
@@ -56,7 +61,10 @@ final class PodmanCommand implements Callable<Integer> {
             teardown.add(() -> LocalCluster.deleteTree(folder));
             wrong = compare(stardust(folder, teardown), podman(folder, teardown), report);
         }
-        report.add(wrong.isEmpty() ? "All results were as expected." : "Unexpected results:\n\n- " + String.join("\n- ", wrong));
+        report.add(
+                wrong.isEmpty()
+                        ? "All results were as expected."
+                        : "Unexpected results:\n\n- " + String.join("\n- ", wrong));
         report.write(Report.home());
         return wrong.isEmpty() ? 0 : ToolException.INTERNAL;
     }
@@ -71,7 +79,7 @@ final class PodmanCommand implements Callable<Integer> {
                 node.address() + ":" + node.portBase(),
                 "STARDUST_TOKEN_FILE",
                 nodes.tokenFile().toString());
-        // Brings the kernel that all images start with.
+        // This also installs the kernel that all images boot with.
         List<String> build = new ArrayList<>(List.of("env"));
         environment.forEach((name, value) -> build.add(name + "=" + value));
         build.addAll(List.of(command, "image", "build", "busybox"));
@@ -82,7 +90,7 @@ final class PodmanCommand implements Callable<Integer> {
     private static Shell podman(Path folder, Teardown teardown) throws IOException {
         Path settings = Files.writeString(
                 folder.resolve("containers.conf"), SETTINGS.formatted(External.present("runc") ? "runc" : "crun"));
-        // No registry is asked for an image that is not here.
+        // An empty file keeps podman from contacting an image registry for a missing image.
         Path registries = Files.createFile(folder.resolve("registries.conf"));
         List<String> command = List.of(
                 "env",
@@ -100,7 +108,7 @@ final class PodmanCommand implements Callable<Integer> {
         return Shell.of(folder.resolve("podman"), command, Map.of());
     }
 
-    /** Types each line to both; gives what came otherwise than the table has it. */
+    /** Runs each command with both tools and returns the unexpected results. */
     private static List<String> compare(Shell stardust, Shell podman, Report report)
             throws IOException, InterruptedException {
         List<String> wrong = new ArrayList<>();
@@ -114,7 +122,8 @@ final class PodmanCommand implements Callable<Integer> {
             same += row.same() ? 1 : 0;
             table.row("`" + row.ours().type().replace("|", "\\|") + "`", ms(ours), ms(theirs), row.why());
         }
-        report.add(same + " of " + Row.all().size() + " commands have the same output and exit code. The user guide explains the differences.");
+        report.add(same + " of " + Row.all().size()
+                + " commands have the same output and exit code. The user guide explains the differences.");
         report.add(table);
         return wrong;
     }

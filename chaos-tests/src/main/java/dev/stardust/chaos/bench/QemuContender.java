@@ -38,13 +38,11 @@ final class QemuContender implements Contender {
     private QemuPeer running;
 
     /**
-     * A contender.
-     *
-     * @param folder an empty one of its own
-     * @param image the disk that each fresh guest gets a copy of
+     * @param folder an empty directory for this configuration
+     * @param image the disk image that is copied for each new guest
      * @param hosts two namespaces
      * @param downtimeMs QEMU's downtime-limit
-     * @param multifdZstd whether pages go compressed through several channels
+     * @param multifdZstd whether to send compressed pages over several channels
      */
     QemuContender(
             String name,
@@ -159,7 +157,8 @@ final class QemuContender implements Contender {
                             + state.path("error-desc").asText());
                 default -> {
                     if (System.nanoTime() - startNs > TimeUnit.MILLISECONDS.toNanos(MOVE_TIMEOUT_MS)) {
-                        throw new IOException("QEMU's migration did not finish within " + MOVE_TIMEOUT_MS / 1000 + " s");
+                        throw new IOException(
+                                "QEMU's migration did not finish within " + MOVE_TIMEOUT_MS / 1000 + " s");
                     }
                     sleep();
                 }
@@ -205,7 +204,7 @@ final class QemuContender implements Contender {
         }
     }
 
-    /** Its guest writes nothing. */
+    /** Makes the guest idle, so that it writes nothing. */
     QemuContender idle() {
         busy = false;
         return this;

@@ -26,12 +26,12 @@ final class QemuPeer implements AutoCloseable {
     }
 
     /**
-     * Starts one in a network namespace.
+     * Starts QEMU in a network namespace.
      *
-     * @param folder that holds {@code guest.elf}, {@code disk.img} and takes {@code serial.log}
-     * @param name for its socket and its own output
-     * @param commandLine the guest's
-     * @param incoming whether it waits for a migration instead of booting
+     * @param folder contains {@code guest.elf} and {@code disk.img}, and receives {@code serial.log}
+     * @param name the base name of QEMU's socket and log file
+     * @param commandLine the guest's command line
+     * @param incoming whether to wait for a migration instead of booting
      */
     static QemuPeer start(
             Path folder, String name, Namespace host, PeerMachine machine, String commandLine, boolean incoming)
@@ -52,7 +52,7 @@ final class QemuPeer implements AutoCloseable {
         return start(folder, name, host.wrap(command));
     }
 
-    /** Starts one with that command line, and a monitor. */
+    /** Starts QEMU with the given arguments and connects to its monitor. */
     static QemuPeer start(Path folder, String name, List<String> words) throws IOException {
         Path socket = folder.resolve(name + ".sock");
         Path log = folder.resolve(name + ".out");

@@ -27,7 +27,7 @@ public final class Qmp implements AutoCloseable {
     private final Map<String, Long> eventsUs = new HashMap<>();
     private final ByteBuffer in = ByteBuffer.allocate(64 << 10);
 
-    /** Connects to the socket of a QEMU that listens, and asks for its commands. */
+    /** Connects to QEMU's monitor socket and negotiates capabilities. */
     public Qmp(Path socket) throws IOException {
         this.selector = Selector.open();
         try {
@@ -43,9 +43,9 @@ public final class Qmp implements AutoCloseable {
     }
 
     /**
-     * Runs a command and gives its {@code return} value.
+     * Runs a command and returns its {@code return} value.
      *
-     * @throws IOException with QEMU's words if it refuses, or if it does not answer
+     * @throws IOException if QEMU rejects the command or does not respond
      */
     public JsonNode execute(String command, Map<String, Object> arguments) throws IOException {
         ByteBuffer request =
@@ -56,12 +56,16 @@ public final class Qmp implements AutoCloseable {
         }
         JsonNode answer = receive("return", "error");
         if (answer.has("error")) {
-            throw new IOException("QEMU rejected the command " + command + ": " + answer.path("error").path("desc").asText());
+            throw new IOException("QEMU rejected the command " + command + ": "
+                    + answer.path("error").path("desc").asText());
         }
         return answer.get("return");
     }
 
-    /** When the last such event before an answer happened, in microseconds of the wall clock. */
+    /**
+     * The wall-clock time, in microseconds, of the latest event of this type. Events are read only while waiting for a
+     * response.
+     */
     long timeOf(String event) throws IOException {
         if (!eventsUs.containsKey(event)) {
             throw new IOException("QEMU has not sent a " + event + " event");

@@ -42,7 +42,7 @@ final class Saves {
     private final Path folder;
     private final Map<String, Timings> took = new LinkedHashMap<>();
 
-    /** @param type types a command to the cluster's node */
+    /** @param type runs a CLI command against the cluster's node */
     Saves(LocalCluster cluster, Consumer<String> type, Teardown teardown) {
         this.cluster = cluster;
         this.type = type;
@@ -72,7 +72,12 @@ final class Saves {
                 Timings.ratio(ms.medianMs(SAVE), of(SAVEVM).medianMs(SAVE)),
                 ms.cell(PAUSE),
                 ms.cell(BACK)));
-        return table + "\nGoals: a pause of at most " + PAUSE_GOAL_MS + " ms (10 ms on KVM), and a save no slower than QEMU's." + (libvirt ? "" : " libvirt was not measured: install the packages libvirt-clients and libvirt-daemon to" + " include it.");
+        return table + "\nGoals: a pause of at most " + PAUSE_GOAL_MS
+                + " ms (10 ms on KVM), and a save no slower than QEMU's."
+                + (libvirt
+                        ? ""
+                        : " libvirt was not measured: install the packages libvirt-clients and libvirt-daemon to"
+                                + " include it.");
     }
 
     private Timings of(String who) {
@@ -119,7 +124,7 @@ final class Saves {
         return Jobs.await(api, api.post(path, body), path, state -> {});
     }
 
-    /** Until the guest has worked for a second more, in which it checks and rewrites its working set. */
+    /** Waits until the guest has run for another second, in which it checks and rewrites its working set. */
     static void awaitWork(Path log) {
         int wanted = GuestLog.read(log).heartbeats().size() + 1000 / GuestSpec.HEARTBEAT_MS;
         LocalCluster.await(
@@ -165,7 +170,7 @@ final class Saves {
         }
     }
 
-    /** Gives the pause that QEMU tells. */
+    /** Migrates to a file and returns the downtime that QEMU reports, in milliseconds. */
     private double migrate(QemuPeer qemu) {
         Path file = folder.resolve("migrated");
         ask(qemu, "migrate", Map.of("uri", "exec:cat >'" + file + "'"));
@@ -179,7 +184,8 @@ final class Saves {
                 return now.path("downtime").asDouble();
             }
             if (status.equals("failed") || System.nanoTime() > endNs) {
-                throw new ToolException(ToolException.INTERNAL, "QEMU's migration to a file failed or timed out: " + now);
+                throw new ToolException(
+                        ToolException.INTERNAL, "QEMU's migration to a file failed or timed out: " + now);
             }
             LockSupport.parkNanos(LOOK_NS);
         }

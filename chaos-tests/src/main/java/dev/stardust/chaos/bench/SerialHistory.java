@@ -7,14 +7,14 @@ package dev.stardust.chaos.bench;
 final class SerialHistory {
     private final StringBuilder before = new StringBuilder();
 
-    /** The guest leaves a host whose file says {@code text}, all that it wrote there being in it. */
+    /** Records the final log of the host that the guest is leaving. */
     void leave(String text) {
         String all = with(text);
         before.setLength(0);
         before.append(all);
     }
 
-    /** The whole output when the present host's file says {@code text}. */
+    /** Returns the complete output, given the log of the current host. */
     String with(String text) {
         if (!before.isEmpty() && text.startsWith(firstLine())) {
             return text;

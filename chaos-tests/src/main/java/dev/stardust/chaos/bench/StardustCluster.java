@@ -29,9 +29,9 @@ final class StardustCluster implements AutoCloseable {
     private final List<Namespace> hosts;
 
     /**
-     * Nodes that do not run yet.
+     * Configures the nodes without starting them.
      *
-     * @param folder an empty one
+     * @param folder an empty directory
      * @param hosts three namespaces
      */
     StardustCluster(Path folder, List<Namespace> hosts) throws IOException {
@@ -43,7 +43,7 @@ final class StardustCluster implements AutoCloseable {
         }
     }
 
-    /** Starts the nodes, makes them a cluster and imports the disk image. */
+    /** Starts the nodes, forms the cluster and imports the disk image. */
     void form(Path image) throws IOException {
         cluster.form(START_TIMEOUT_MS);
         await(api().post("/images", Map.of("name", IMAGE, "path", image.toString())), IMAGE);
@@ -61,7 +61,7 @@ final class StardustCluster implements AutoCloseable {
         return hosts.get(n);
     }
 
-    /** Waits for a job, for a bounded time; gives its result. */
+    /** Waits for a job, with a timeout, and returns its result. */
     JsonNode await(JsonNode job, String label) {
         String path = "/jobs/" + ApiClient.escape(job.path("job").asText());
         JsonNode[] last = new JsonNode[1];
@@ -100,8 +100,8 @@ final class StardustCluster implements AutoCloseable {
     }
 
     /**
-     * Saves the base and has both hosts that VMs move between hold it: a clone has run on each. The base's guest has
-     * its own seed, so that nothing of it helps the plain VMs.
+     * Saves the base, and runs a clone on both migration hosts so that each has a copy. The base's guest has its own
+     * seed, so plain VMs share no pages with it.
      */
     void saveBase(boolean busy) {
         String origin = "base-origin";

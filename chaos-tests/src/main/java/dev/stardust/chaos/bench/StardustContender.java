@@ -25,9 +25,9 @@ final class StardustContender implements Contender {
     /** The part of the guest's memory that the target host already has before the migration. */
     enum Known {
         NOTHING,
-        /** The base that it is a clone of. */
+        /** The base that the VM was cloned from. */
         BASE,
-        /** What it left there when it moved away. */
+        /** The pages that the VM left there when it last migrated away. */
         OLDER_COPY
     }
 
@@ -41,11 +41,7 @@ final class StardustContender implements Contender {
     private String vm;
     private SerialHistory history = new SerialHistory();
 
-    /**
-     * A contender.
-     *
-     * @param folder where a link keeps the serial output of a host that the guest has left
-     */
+    /** @param folder holds a hard link to the serial log of the host that the guest has left */
     StardustContender(StardustCluster cluster, String name, Known known, boolean busy, Path folder) throws IOException {
         this.cluster = cluster;
         this.name = name;
@@ -66,7 +62,8 @@ final class StardustContender implements Contender {
         starts++;
         vm = known.name().toLowerCase(Locale.ROOT).replace('_', '-') + (busy ? "-" : "-idle-") + starts;
         cluster.run(vm, at, known == Known.BASE ? null : (long) starts, busy);
-        LocalCluster.await(vm + " prints a heartbeat", READY_TIMEOUT_MS, () -> log().last().isPresent());
+        LocalCluster.await(
+                vm + " prints a heartbeat", READY_TIMEOUT_MS, () -> log().last().isPresent());
         if (known == Known.OLDER_COPY) {
             move();
         }
@@ -103,7 +100,7 @@ final class StardustContender implements Contender {
 
     @Override
     public Moved move() throws IOException {
-        // A second name for the source's file, since the source deletes its own.
+        // Hard-link the log, because the source deletes it after the migration.
         Files.deleteIfExists(kept);
         Files.createLink(kept, serial());
         JsonNode job = cluster.api()
@@ -118,7 +115,7 @@ final class StardustContender implements Contender {
                 : moved(result, timeOf("RESUME", at) - timeOf("STOP", 1 - at));
     }
 
-    /** When its QEMU on that host last did that, by the logs of the workers. */
+    /** The time of the VM's latest QEMU event of this type on a host, from the workers' logs. */
     private long timeOf(String event, int host) throws IOException {
         Pattern line = Pattern.compile("migration of " + vm + ": " + event + " at (\\d+) us");
         try (Stream<Path> workers = Files.list(cluster.member(host).data().resolve("workers"))) {

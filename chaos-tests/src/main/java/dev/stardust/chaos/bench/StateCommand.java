@@ -30,15 +30,15 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust bench state --parts saves,starts",
-        description =
-                "Compare snapshot speed with QEMU and libvirt, and measure how fast VMs start from" + " snapshots, clones and bundles.")
+        description = "Compare snapshot speed with QEMU and libvirt, and measure how fast VMs start from"
+                + " snapshots, clones and bundles.")
 final class StateCommand implements Callable<Integer> {
     private static final int START_MS = 180_000;
 
-    /** Between two goals, so that none pays for what the one before has left to do. */
+    /** The pause between measurements, so that background work from one does not slow down the next. */
     private static final long REST_MS = 2_000;
 
-    /** No command: the bench itself waits for that. */
+    /** A pseudo-command that waits until the VM is ready. */
     private static final String READY = "ready";
 
     private static final String AT_ONCE = "the same command, repeated immediately";
@@ -51,7 +51,10 @@ final class StateCommand implements Callable<Integer> {
         LARGE
     }
 
-    @Option(names = "--rounds", paramLabel = "N", description = "Repeat each measurement N times, after one warm-up round (default: 5).")
+    @Option(
+            names = "--rounds",
+            paramLabel = "N",
+            description = "Repeat each measurement N times, after one warm-up round (default: 5).")
     private int rounds = 5;
 
     @Option(
@@ -73,7 +76,7 @@ final class StateCommand implements Callable<Integer> {
             Path folder = Files.createTempDirectory("stardust-state-");
             teardown.add(() -> LocalCluster.deleteTree(folder));
             LocalCluster cluster = teardown.add(new LocalCluster(folder));
-            // The peers translate too.
+            // QEMU and libvirt are measured with software emulation too.
             LocalCluster.Member node =
                     cluster.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1), command -> Stream.concat(
                                     Stream.of("env", "STARDUST_ACCEL=tcg"), command.stream())

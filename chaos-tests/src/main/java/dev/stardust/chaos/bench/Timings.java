@@ -15,7 +15,7 @@ import java.util.Set;
 final class Timings {
     private final Map<String, List<Double>> tookMs = new LinkedHashMap<>();
 
-    /** Does it; gives how long that took. */
+    /** Runs the work, and records and returns its duration. */
     double time(String what, Runnable work) {
         long beganNs = System.nanoTime();
         work.run();
@@ -36,7 +36,7 @@ final class Timings {
         return Summary.of(tookMs.get(what).stream().skip(1).toList()).median();
     }
 
-    /** The median for a table; empty of what was not measured. */
+    /** The median as a table cell, or empty if nothing was measured. */
     String cell(String what) {
         return tookMs.containsKey(what) ? Long.toString(Math.round(medianMs(what))) : "";
     }

@@ -23,7 +23,8 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust bench versions --from ../stardust-old",
-        description = "Compare VM start, exec, disk I/O and migration in this version of Stardust and in an older" + " one.")
+        description =
+                "Compare VM start, exec, disk I/O and migration in this version of Stardust and in an older" + " one.")
 final class VersionsCommand implements Callable<Integer> {
     private static final int START_MS = 180_000;
     private static final String WRITE =
@@ -33,10 +34,14 @@ final class VersionsCommand implements Callable<Integer> {
     @Option(
             names = "--from",
             paramLabel = "FOLDER",
-            description = "Use the built checkout in this directory as the older version (default: build commit " + Version.FIRST + ").")
+            description = "Use the built checkout in this directory as the older version (default: build commit "
+                    + Version.FIRST + ").")
     private Path from;
 
-    @Option(names = "--rounds", paramLabel = "N", description = "Measure each version N times, after one warm-up round (default: 7).")
+    @Option(
+            names = "--rounds",
+            paramLabel = "N",
+            description = "Measure each version N times, after one warm-up round (default: 7).")
     private int rounds = 7;
 
     @Override
@@ -44,7 +49,8 @@ final class VersionsCommand implements Callable<Integer> {
         if (rounds < 1) {
             throw new ToolException(ToolException.USAGE, "--rounds must be at least 1, not " + rounds);
         }
-        Report report = new Report("bench-versions", "Comparison with an older version", "./stardust bench versions", System.out)
+        Report report = new Report(
+                        "bench-versions", "Comparison with an older version", "./stardust bench versions", System.out)
                 .add(MachineDescription.text());
         try (Teardown teardown = new Teardown()) {
             Path folder = Files.createTempDirectory("stardust-versions-");
@@ -56,7 +62,8 @@ final class VersionsCommand implements Callable<Integer> {
             for (int round = 0; round <= rounds; round++) {
                 (round % 2 == 0 ? List.of(older, today) : List.of(today, older)).forEach(Side::round);
             }
-            report.add("Times are for whole commands, as medians of " + rounds + " rounds.").add(table(older.took, today.took));
+            report.add("Times are for whole commands, as medians of " + rounds + " rounds.")
+                    .add(table(older.took, today.took));
         }
         report.write(Report.home());
         return 0;
@@ -94,9 +101,10 @@ final class VersionsCommand implements Callable<Integer> {
 
         void round() {
             time("start of a test guest", "run --name small --memory 128MiB --host node-1 --args fill_mib=64");
-            LocalCluster.await("the test guest has filled its memory", START_MS, () -> GuestLog.read(first.serialLog("small"))
-                    .last()
-                    .isPresent());
+            LocalCluster.await(
+                    "the test guest has filled its memory",
+                    START_MS,
+                    () -> GuestLog.read(first.serialLog("small")).last().isPresent());
             time("its migration, 64 MiB filled", "migrate small --to node-2");
             type("rm --force small");
             time("`run --rm busybox true`", "run --rm --memory 128MiB --host node-1 busybox true");

@@ -44,12 +44,12 @@ final class Virsh implements AutoCloseable {
     private final Process process;
     private int asked;
 
-    /** @param folder has {@code guest.elf} and {@code disk.img} */
+    /** @param folder contains {@code guest.elf} and {@code disk.img} */
     Virsh(Path folder) throws IOException {
         this.folder = folder;
         output = folder.resolve("virsh.out");
         Files.writeString(Files.createDirectories(folder.resolve("v/etc")).resolve("qemu.conf"), SETTINGS);
-        // As root it would want a user of its own, and the host's folders.
+        // As root, libvirt would need its own user account and the host's directories.
         List<String> command = new ArrayList<>(
                 ProcessUser.isRoot()
                         ? List.of("unshare", "--user", "--map-user=65534", "--map-group=65534")
@@ -71,12 +71,14 @@ final class Virsh implements AutoCloseable {
             double backMs = ask("restore " + folder.resolve("saved"));
             took.add(Saves.SAVE, saveMs);
             took.add(Saves.BACK, backMs);
-            took.add(Saves.PAUSE, saveMs + backMs); // A guest that is saved is gone until it is restored.
+            took.add(
+                    Saves.PAUSE,
+                    saveMs + backMs); // The guest does not run from the start of the save until it is restored.
         }
         ask("destroy peer");
     }
 
-    /** Gives the milliseconds that virsh tells. */
+    /** Runs a virsh command and returns the duration that virsh reports, in milliseconds. */
     private double ask(String line) throws IOException {
         process.getOutputStream().write((line + "\n").getBytes(StandardCharsets.UTF_8));
         process.getOutputStream().flush();

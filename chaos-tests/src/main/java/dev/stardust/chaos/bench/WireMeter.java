@@ -15,10 +15,8 @@ final class WireMeter {
     private long markNs;
 
     /**
-     * A meter.
-     *
-     * @param bytes the wire's counter
-     * @param clockNs the time
+     * @param bytes reads the interface's byte counter
+     * @param clockNs reads the time
      */
     WireMeter(LongSupplier bytes, LongSupplier clockNs) {
         this.bytes = bytes;
@@ -31,7 +29,7 @@ final class WireMeter {
         markNs = clockNs.getAsLong();
     }
 
-    /** Ends the idle time that began with the meter, and begins the work's. */
+    /** Ends the idle period, which started at construction, and starts measuring the operation. */
     void begin() {
         idleBytes = bytes.getAsLong() - markBytes;
         idleNs = clockNs.getAsLong() - markNs;

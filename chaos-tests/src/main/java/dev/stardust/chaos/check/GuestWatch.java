@@ -36,7 +36,7 @@ public final class GuestWatch implements AutoCloseable {
     private long samples;
     private boolean closed;
 
-    /** Watches from now on. */
+    /** Starts monitoring immediately. */
     public GuestWatch(LocalCluster cluster, String vm) {
         this.cluster = cluster;
         this.vm = vm;
@@ -96,8 +96,8 @@ public final class GuestWatch implements AutoCloseable {
     }
 
     /**
-     * Threads are read one after the other, and one look covers the time since the last: only who still runs when all were
-     * read ran together.
+     * Threads are sampled one after another, and a sample covers the time since the previous one. An overlap is
+     * therefore real only if all hosts still run the guest in later samples.
      */
     private boolean confirmed(Set<String> hosts) throws InterruptedException {
         for (int i = 0; i < CONFIRMATIONS; i++) {
@@ -119,7 +119,7 @@ public final class GuestWatch implements AutoCloseable {
         return heartbeats.last();
     }
 
-    /** Bytes that the guest wrote so far, by host. */
+    /** The bytes of serial output that the guest has written on each host. */
     public synchronized Map<String, Long> written() {
         poll();
         return Map.copyOf(written);
@@ -130,19 +130,19 @@ public final class GuestWatch implements AutoCloseable {
         return Set.copyOf(ranOn);
     }
 
-    /** How often was looked. */
+    /** The number of samples taken. */
     public synchronized long samples() {
         return samples;
     }
 
-    /** Everything that was seen and must not be; to be asked after {@link #finish}, too. */
+    /** The violations seen so far. Check them again after {@link #finish}. */
     public synchronized List<String> wrong() {
         List<String> all = new ArrayList<>(wrong);
         all.addAll(heartbeats.wrong());
         return all;
     }
 
-    /** Ends the watch; the logs are read to their ends. */
+    /** Stops monitoring and reads the rest of the logs. */
     public void finish() {
         synchronized (this) {
             if (closed) {

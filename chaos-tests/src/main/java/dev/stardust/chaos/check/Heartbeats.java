@@ -16,7 +16,7 @@ final class Heartbeats {
     private final TreeMap<Long, String> beats = new TreeMap<>();
     private final List<String> wrong = new ArrayList<>();
 
-    /** Takes a line of a host's serial log. */
+    /** Processes a line of a host's serial log. */
     void line(String host, String line) {
         if (line.startsWith("error") || line.startsWith("panic")) {
             wrong.add("the guest reported an error on " + host + ": " + line);
@@ -29,13 +29,14 @@ final class Heartbeats {
             wrong.add("the guest's self-check failed on " + host + ": " + line);
         }
         String before = beats.putIfAbsent(Long.parseLong(beat.group(1)), line);
-        // Copies of a log have the same lines; a guest that ran twice counts the same and tells another time.
+        // A copied log has identical lines. A guest that ran twice prints the same number with a different time.
         if (before != null && !before.equals(line)) {
-            wrong.add("two guests printed heartbeat " + beat.group(1) + ": '" + before + "' and, on " + host + ", '" + line + "'");
+            wrong.add("two guests printed heartbeat " + beat.group(1) + ": '" + before + "' and, on " + host + ", '"
+                    + line + "'");
         }
     }
 
-    /** Takes the begun line at the end of a log: the guest may have been moved in the middle of it. */
+    /** Processes an incomplete last line of a log. The guest may have migrated in the middle of it. */
     void unfinished(String text) {
         Matcher beat = BEAT.matcher(text);
         if (beat.matches()) {
@@ -43,12 +44,12 @@ final class Heartbeats {
         }
     }
 
-    /** The last number, 0 when there is none. */
+    /** The last heartbeat number, or 0 if there is none. */
     long last() {
         return beats.isEmpty() ? 0 : beats.lastKey();
     }
 
-    /** What is wrong so far, numbers that are missing among it. */
+    /** The violations so far, including missing heartbeats. */
     List<String> wrong() {
         List<String> all = new ArrayList<>(wrong);
         long expected = 1;

@@ -22,12 +22,12 @@ public record RunningVcpu(String host, GuestThread thread) {
 
     private static final String KVM_RUN = " 0xae80 ";
 
-    /** What the kernel says of a thread that is in no system call. */
+    /** The content of {@code /proc/PID/task/TID/syscall} for a thread that is running. */
     private static final String COMPUTES = "running";
 
     /**
-     * What a vCPU thread of QEMU's computes between two looks at least when it runs its guest. It also wakes up for a moment
-     * while its machine stands still, and may then wait long for a processor.
+     * The minimum CPU time between two samples for a QEMU vCPU thread to count as running its guest. The thread also
+     * wakes briefly while its VM is paused, and may then stay runnable for a long time.
      */
     private static final long OF_A_GUEST_NS = 1_000_000;
 
@@ -41,8 +41,8 @@ public record RunningVcpu(String host, GuestThread thread) {
     }
 
     /**
-     * Whether the thread runs the guest's code: it is inside KVM_RUN, or computes where QEMU translates the code. A parked
-     * vCPU waits in a futex instead.
+     * Whether the thread is running guest code: inside KVM_RUN, or on a CPU under QEMU's emulation. A parked vCPU waits
+     * on a futex instead.
      */
     public boolean inGuest() {
         Path file = Path.of("/proc/" + thread.pid() + "/task/" + thread.tid() + "/syscall");
@@ -62,12 +62,12 @@ public record RunningVcpu(String host, GuestThread thread) {
         }
     }
 
-    /** Whether the guest's code ran on this thread: now on KVM, since the last look where QEMU translates it. */
+    /** Whether this thread runs guest code now (KVM), or has run it since the previous sample (QEMU). */
     public boolean ranSince(long computedNs) {
         return thread.qemu() ? computedNs() - computedNs >= OF_A_GUEST_NS : inGuest();
     }
 
-    /** How long the thread computed so far; 0 when it is gone. */
+    /** The thread's CPU time so far, or 0 if it has exited. */
     public long computedNs() {
         try {
             String times = Files.readString(Path.of("/proc/" + thread.pid() + "/task/" + thread.tid() + "/schedstat"));

@@ -40,7 +40,7 @@ final class SerialTail implements AutoCloseable {
         this.onLine = onLine;
     }
 
-    /** Reads what is new; gives the number of bytes. */
+    /** Reads new output and returns its length in bytes. */
     long poll() {
         try {
             look();
@@ -54,7 +54,7 @@ final class SerialTail implements AutoCloseable {
         }
     }
 
-    /** What was begun and not ended with a line feed, of each file that was there. */
+    /** The incomplete last line of each file that was seen. */
     List<String> unfinished() {
         return opened.stream().map(f -> f.unfinished.toString()).toList();
     }
@@ -66,7 +66,7 @@ final class SerialTail implements AutoCloseable {
                 opened.add(new Opened(key, FileChannel.open(path, StandardOpenOption.READ)));
             }
         } catch (NoSuchFileException e) {
-            // Not here, not yet, or no more.
+            // The log does not exist yet, or was deleted.
             return;
         }
     }

@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
  * @param err text that standard error must contain, or empty
  */
 public record Expected(String type, String out, String err, int code) {
-    /** Reads it from a row; what {@code instead} has goes before. */
+    /** Reads the expectation from a row. Fields in {@code instead} take precedence. */
     static Expected of(JsonNode row, JsonNode instead) {
         return new Expected(
                 field("type", row, instead).asText(),
@@ -24,7 +24,7 @@ public record Expected(String type, String out, String err, int code) {
         return instead.has(name) ? instead.path(name) : row.path(name);
     }
 
-    /** What is other than expected. */
+    /** Describes the mismatch, if the result is not the expected one. */
     public Optional<String> wrong(Answer answer) {
         boolean pattern = out.length() > 2 && out.startsWith("/") && out.endsWith("/");
         boolean right = answer.code() == code
@@ -35,13 +35,14 @@ public record Expected(String type, String out, String err, int code) {
         return right ? Optional.empty() : Optional.of(type + ": got " + answer + "; expected " + this);
     }
 
-    /** Whether it is the same to who typed it. */
+    /** Whether both have the same exit code and output. */
     boolean sameAs(Expected other) {
         return code == other.code && out.equals(other.out);
     }
 
     @Override
     public String toString() {
-        return "exit code " + code + ", stdout '" + out.strip() + "'" + (err.isEmpty() ? "" : ", stderr containing '" + err + "'");
+        return "exit code " + code + ", stdout '" + out.strip() + "'"
+                + (err.isEmpty() ? "" : ", stderr containing '" + err + "'");
     }
 }

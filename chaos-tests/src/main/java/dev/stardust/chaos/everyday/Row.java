@@ -17,7 +17,7 @@ import java.util.stream.StreamSupport;
 public record Row(Expected ours, Expected podmans, String why) {
     private static final String FILE = "commands.yaml";
 
-    /** All of them; each finds what those before it left. */
+    /** Returns all rows in order. Each command may depend on the effects of earlier ones. */
     public static List<Row> all() {
         try (InputStream in = Row.class.getResourceAsStream(FILE)) {
             JsonNode rows = new YAMLMapper().readTree(in).path("rows");
@@ -35,7 +35,7 @@ public record Row(Expected ours, Expected podmans, String why) {
                 podman.path("why").asText());
     }
 
-    /** Whether both answer the same. */
+    /** Whether Stardust and podman are expected to give the same result. */
     public boolean same() {
         return ours.sameAs(podmans);
     }

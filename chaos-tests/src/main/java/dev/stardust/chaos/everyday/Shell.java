@@ -32,10 +32,10 @@ public final class Shell {
     }
 
     /**
-     * One whose folder has the image {@code box.tar}, the same for all.
+     * Creates a shell whose directory contains the test image {@code box.tar}.
      *
-     * @param command what {@code $it} is
-     * @param environment what that needs beside this process's
+     * @param command the command that {@code $it} runs
+     * @param environment additional environment variables
      */
     public static Shell of(Path folder, List<String> command, Map<String, String> environment) throws IOException {
         Files.createDirectories(folder);
@@ -55,7 +55,7 @@ public final class Shell {
         return new Shell(folder, all);
     }
 
-    /** Runs a line to its end. */
+    /** Runs a command line and waits for it to exit. */
     public Answer type(String line) throws IOException, InterruptedException {
         Path out = folder.resolve("line.out");
         Path err = folder.resolve("line.err");

@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 /** A network or process fault that can be injected on a test host, which runs in its own network namespace. */
 enum Blow {
     CUT_OFF,
-    /** It is heard, and hears nothing. */
+    /** Incoming packets are dropped, while outgoing packets still pass. */
     DEAFENED,
     FLAPPING,
     NODE_KILLED,
@@ -23,7 +23,7 @@ enum Blow {
 
     private static final int TIMEOUT_S = 20;
 
-    /** Called about once a second while it lasts; for the first time with 0. */
+    /** Applies the fault. Called about once per second while the fault lasts, starting with second 0. */
     void strike(Member host, Network.Namespace place, int second) {
         if (this == FLAPPING) {
             block(place, second % 10 < 7 ? List.of("input", "output") : List.of());
@@ -39,7 +39,7 @@ enum Blow {
         }
     }
 
-    /** Ends it. */
+    /** Removes the fault. */
     void heal(LocalCluster nodes, Member host, Network.Namespace place) throws IOException {
         switch (this) {
             case CUT_OFF, DEAFENED, FLAPPING -> block(place, List.of());

@@ -23,7 +23,7 @@ final class Bystanders {
         vms.forEach(vm -> hosts.put(vm, stage.hostOf(vm)));
     }
 
-    /** Those of all other hosts. */
+    /** Selects the VMs on all hosts except this one. */
     static Bystanders beside(Stage stage, Member host) {
         return new Bystanders(
                 stage,
@@ -32,19 +32,23 @@ final class Bystanders {
                         .toList());
     }
 
-    /** About once a second. A guest that was started anew counts its heartbeats from 1. */
+    /** Checks for restarts, which reset a guest's heartbeat number to 1. Call about once per second. */
     void look() {
         hosts.forEach((vm, host) -> GuestLog.read(host.serialLog(vm)).last().ifPresent(beat -> {
-            require(beat.n() >= beats.getOrDefault(vm, 0L), "VM " + vm + " was restarted, although the fault should not have affected it");
+            require(
+                    beat.n() >= beats.getOrDefault(vm, 0L),
+                    "VM " + vm + " was restarted, although the fault should not have affected it");
             beats.put(vm, beat.n());
         }));
     }
 
-    /** When the fault has lasted for longer than a lease. */
+    /** Checks that all guests still run. Call after the fault has lasted longer than a lease. */
     void requireRunning() {
         look();
         long sinceNs = System.nanoTime() - LONGEST_SILENCE_NS;
         hosts.forEach((vm, host) -> require(
-                stage.pulse().since(vm, sinceNs).equals(Optional.of(host)), "VM " + vm + " stopped running on " + host.name() + ", although the fault should not have affected it"));
+                stage.pulse().since(vm, sinceNs).equals(Optional.of(host)),
+                "VM " + vm + " stopped running on " + host.name()
+                        + ", although the fault should not have affected it"));
     }
 }

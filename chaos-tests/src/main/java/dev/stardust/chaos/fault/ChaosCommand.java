@@ -35,26 +35,33 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  sudo ./stardust chaos --faults cut-off,disk-full --leader",
-        description =
-                "Inject network, process, disk and clock faults into a local five-node cluster, one host" + " per round. Check that no VM runs twice and that every VM recovers. Needs root.")
+        description = "Inject network, process, disk and clock faults into a local five-node cluster, one host"
+                + " per round. Check that no VM runs twice and that every VM recovers. Needs root.")
 public final class ChaosCommand implements Callable<Integer> {
     private static final int HOSTS = 5;
     private static final int PORT_BASE = 7700;
 
-    @Option(names = "--rounds", paramLabel = "N", description = "Run N rounds, with one fault each (default: one round per fault).")
+    @Option(
+            names = "--rounds",
+            paramLabel = "N",
+            description = "Run N rounds, with one fault each (default: one round per fault).")
     private Integer rounds;
 
     @Option(
             names = "--faults",
             paramLabel = "NAME",
             split = ",",
-            description = "Inject these faults in order, separated by commas: ${COMPLETION-CANDIDATES} (default: all," + " in random order).")
+            description = "Inject these faults in order, separated by commas: ${COMPLETION-CANDIDATES} (default: all,"
+                    + " in random order).")
     private List<Fault> named;
 
     @Option(names = "--leader", description = "Inject every fault on the leader (default: on the host of a random VM).")
     private boolean atLeader;
 
-    @Option(names = "--seed", paramLabel = "SEED", description = "Seed the random choice of faults and hosts (default: 1).")
+    @Option(
+            names = "--seed",
+            paramLabel = "SEED",
+            description = "Seed the random choice of faults and hosts (default: 1).")
     private long seed = 1;
 
     @Override
@@ -77,7 +84,7 @@ public final class ChaosCommand implements Callable<Integer> {
         return 0;
     }
 
-    /** One for each round. */
+    /** Chooses the fault for each round. */
     private List<Fault> faults(Random random) {
         if (rounds != null && rounds < 1) {
             throw new ToolException(ToolException.USAGE, "--rounds must be at least 1, not " + rounds);
@@ -126,11 +133,13 @@ public final class ChaosCommand implements Callable<Integer> {
 
     private static List<String> deploy(LocalCluster nodes) {
         ApiClient api = nodes.client(nodes.members().get(0));
-        // A migration brings the serial log ahead of its guest, which the pulse would take for a second one.
+        // A migration copies the serial log before the guest moves, which the heartbeat monitor would mistake for a
+        // second guest.
         api.post("/settings/rebalance", Map.of("value", "off"));
         String file = "{name: chaos, vms: [{name: vm, count: " + HOSTS
                 + ", memory: 16MiB, restart: always, spread: true, args: rate_mibs=0 hb_ms=200 disk_read=0}]}";
-        // On a busy machine the last host is alive well before it takes VMs; a deployment that fails keeps none.
+        // On a busy machine, the last host is alive well before it accepts VMs. Retrying is safe, because a failed
+        // deployment keeps no VMs.
         LocalCluster.await("the VMs are deployed", Stage.LIMIT_MS, () -> {
             Jobs.await(api, api.postText("/deployments", file, Map.of()), "deploy", job -> {});
             return true;
@@ -163,7 +172,7 @@ public final class ChaosCommand implements Callable<Integer> {
         return api.get("/cluster").path("leader").asText();
     }
 
-    /** Without one there would be no failover to see. */
+    /** Makes sure that the leader has a VM, because otherwise there would be no failover to observe. */
     private static Member leaderWithAVm(Stage stage) {
         Member leader = stage.nodes().member(leader(stage));
         if (stage.vmsOn(leader).isEmpty()) {

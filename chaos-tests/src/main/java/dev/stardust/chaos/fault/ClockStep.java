@@ -25,7 +25,7 @@ final class ClockStep {
         probe.requireReadOn(host);
         probe.remove();
         requireStepped(host, step);
-        // Once more, within the last lease: a deadline by the wall clock would now be far off.
+        // Jump again during the last lease. A deadline based on the wall clock would now be far off.
         shim.shiftClock(step.multipliedBy(2));
         String became = stage.strike(Blow.CUT_OFF, host);
         stage.settle();
@@ -42,7 +42,7 @@ final class ClockStep {
         all.requireRunning();
     }
 
-    /** By the time of its latest event, which is of the probe. */
+    /** Checks the node's clock by the timestamp of its latest event, which the probe VM caused. */
     private static void requireStepped(Member host, Duration step) throws IOException {
         List<String> events = Files.readAllLines(host.data().resolve("events.log"));
         long atMs = new ObjectMapper()

@@ -19,10 +19,13 @@ final class DiskFaults {
 
     private DiskFaults() {}
 
-    /** Not a byte is free. Others must take the chunks that belong there, and with space it must serve them again. */
+    /**
+     * Fills the disk completely. Other hosts must store the chunks that belong on this one, and it must serve them
+     * again once it has free space.
+     */
     static String full(Stage stage, Member host) throws IOException, InterruptedException {
         for (String vm : stage.vmsOn(host)) {
-            SmallDisks.reserve(host.serialLog(vm)); // Or a guest that runs on could not be seen to.
+            SmallDisks.reserve(host.serialLog(vm)); // The heartbeat monitor needs the log to keep growing.
         }
         SmallDisks.fill(host);
         String became = stage.untilMoved(host, Stage.OUTLAST_S, second -> SmallDisks.fill(host))
@@ -35,23 +38,29 @@ final class DiskFaults {
         });
         Probe probe = stage.probe(other);
         probe.requireReadOn(other);
-        require(!LocalCluster.nodeProcesses(host).isEmpty(), "the node process of " + host.name() + " exited when its disk was full");
+        require(
+                !LocalCluster.nodeProcesses(host).isEmpty(),
+                "the node process of " + host.name() + " exited when its disk was full");
         SmallDisks.makeRoom(host);
         stage.settle();
-        // It looks at its disk once a second.
+        // A node checks its free space once per second.
         LocalCluster.await(
-                "the cluster reports that " + host.name() + " has free space", Stage.LIMIT_MS, () -> stage.nodes().members().stream()
-                        .allMatch(asked -> stage.nodes()
-                                .client(asked)
-                                .get("/cluster")
-                                .path("full")
-                                .isEmpty()));
+                "the cluster reports that " + host.name() + " has free space",
+                Stage.LIMIT_MS,
+                () -> stage.nodes().members().stream().allMatch(asked -> stage.nodes()
+                        .client(asked)
+                        .get("/cluster")
+                        .path("full")
+                        .isEmpty()));
         probe.requireReadOn(host);
         probe.remove();
         return became;
     }
 
-    /** Each sync of its node is late, and it must still take chunks and start a guest; then each stalls, which no other host's guest may feel. */
+    /**
+     * First delays every sync of the node, which must still store chunks and start a guest. Then stalls every sync,
+     * which must not affect guests on other hosts.
+     */
     static String slow(Stage stage, Member host) throws IOException, InterruptedException {
         Shim shim = stage.shims().get(host);
         long before = shim.delayedSyncs();

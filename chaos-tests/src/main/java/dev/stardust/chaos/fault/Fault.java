@@ -22,7 +22,10 @@ enum Fault {
 
     private static final Duration STEP = Duration.ofHours(1);
 
-    /** Strikes, checks and heals; tells what became of the host's VMs. */
+    /**
+     * Injects the fault, runs the checks and removes the fault. Returns a description of what happened to the host's
+     * VMs.
+     */
     String strike(Stage stage, Member host) throws IOException, InterruptedException {
         return switch (this) {
             case CUT_OFF -> stage.strike(Blow.CUT_OFF, host);
@@ -44,7 +47,7 @@ enum Fault {
         return this == DISK_SLOW || this == CLOCK_AHEAD || this == CLOCK_BACK;
     }
 
-    /** As it is typed. */
+    /** The name used on the command line. */
     @Override
     public String toString() {
         return name().toLowerCase(Locale.ROOT).replace('_', '-');

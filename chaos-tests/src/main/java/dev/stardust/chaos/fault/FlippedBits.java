@@ -21,9 +21,9 @@ final class FlippedBits {
 
     static String strike(Stage stage, Member host) throws IOException {
         Member other = stage.otherThan(host);
-        // Imported here: an importer that kept the chunks would have no need to ask this host for any.
+        // Import on this host. Another importer could keep the chunks, and would never request them from this host.
         Probe probe = stage.probe(host);
-        probe.requireReadOn(host); // Now it has them all.
+        probe.requireReadOn(host); // The host now has all chunks of the image.
         Path segments = host.data().resolve("segments");
         File setAside = segments.resolve("quarantine.json").toFile();
         long setAsideBefore = setAside.length();
@@ -41,7 +41,7 @@ final class FlippedBits {
         return flipped + " bits flipped; a new guest on the host still read correct data";
     }
 
-    /** One bit of each stamp in a file; gives how many. */
+    /** Flips one bit in every occurrence of the stamp, and returns the number of flips. */
     private static int flip(Path segment, long stamp, Random random) throws IOException {
         int flipped = 0;
         ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(segment));

@@ -9,10 +9,10 @@ import java.util.Random;
  * @param delayMs the delay from the start of the chosen migration phase to the kill
  */
 public record KillPlan(String vm, Victim victim, Extent extent, Moment moment, long delayMs) {
-    /** From the pause on it takes some 40 ms until the guest runs on the target, then the source lets go. */
+    /** The guest resumes on the target about 40 ms after the pause, and then the source releases it. */
     private static final int AROUND_COMMIT_MS = 60;
 
-    /** A plan at a random point; {@code copyMs} is how long the copying takes when nobody is killed. */
+    /** Chooses a random point for the kill. {@code copyMs} is the duration of the copy phase without a kill. */
     public static KillPlan random(String vm, Victim victim, Extent extent, long copyMs, Random random) {
         Moment moment =
                 switch (random.nextInt(5)) {

@@ -22,7 +22,7 @@ import java.util.TreeSet;
  * survived.
  */
 public final class MigrationKill {
-    /** A migration of this guest takes long enough to be hit, and converges. */
+    /** This guest's migration lasts long enough to be interrupted, but still converges. */
     private static final String GUEST =
             "fill_mib=128 ws_mib=32 rate_mibs=60 random_pct=50 disk_kibs=256 disk_ws_mib=4 hb_ms=250";
 
@@ -34,19 +34,19 @@ public final class MigrationKill {
     private static final int COPYING_TIMEOUT_MS = 30_000;
     private static final int LOOK_FOR_COPY_MS = 5;
 
-    /** A vCPU that runs leaves the guest often, but not for so many milliseconds. */
+    /** A running vCPU often exits the guest, but never for this many consecutive 1 ms samples. */
     private static final int SAMPLES_OUTSIDE = 3;
 
     private final TestCluster cluster;
 
-    /** Kills in this three-node cluster, all of whose nodes live. */
+    /** @param cluster a healthy three-node cluster */
     public MigrationKill(TestCluster cluster) {
         this.cluster = cluster;
     }
 
     /**
-     * Migrates a VM with nobody killed; gives the milliseconds that the copying took, the scale for the points of the
-     * kills.
+     * Migrates a VM without a kill, and returns the duration of the copy phase in milliseconds. The kills are timed
+     * relative to it.
      */
     public long calmMs(String vm) throws IOException, InterruptedException {
         Member source = cluster.members().get(0);
@@ -60,18 +60,22 @@ public final class MigrationKill {
             long ms = (System.nanoTime() - begin) / 1_000_000;
             long beat = watch.lastHeartbeat();
             LocalCluster.await(
-                    vm + " keeps running after a migration without faults", CALM_TIMEOUT_MS, () -> watch.lastHeartbeat() > beat + 3);
+                    vm + " keeps running after a migration without faults",
+                    CALM_TIMEOUT_MS,
+                    () -> watch.lastHeartbeat() > beat + 3);
             watch.finish();
             if (!watch.wrong().isEmpty() || !watch.ranOn().equals(Set.of(source.name(), target.name()))) {
-                throw new IllegalStateException(
-                        "a migration without faults failed its checks: " + watch.wrong() + "; the guest ran on " + watch.ranOn());
+                throw new IllegalStateException("a migration without faults failed its checks: " + watch.wrong()
+                        + "; the guest ran on " + watch.ranOn());
             }
             remove(vm);
             return ms;
         }
     }
 
-    /** Waits until the target has made its machine; a migration that has ended before will not get there. */
+    /**
+     * Waits until the target has created its VM. Gives up after a timeout, in case the migration has already failed.
+     */
     private void awaitCopying(String vm, Member target) throws InterruptedException {
         long end = System.nanoTime() + COPYING_TIMEOUT_MS * 1_000_000L;
         while (System.nanoTime() < end
@@ -81,7 +85,7 @@ public final class MigrationKill {
         }
     }
 
-    /** Waits until the source's vCPU has left the guest for good; a migration that has ended before will not get there. */
+    /** Waits until the source's vCPU is paused. Gives up after a timeout, in case the migration has already failed. */
     private void awaitPause(String vm, Member source) throws InterruptedException {
         List<RunningVcpu> threads = RunningVcpu.of(cluster.nodes(), vm).stream()
                 .filter(t -> t.host().equals(source.name()))
@@ -94,7 +98,9 @@ public final class MigrationKill {
         }
     }
 
-    /** Runs a VM, migrates it, kills, starts again, judges, removes the VM. */
+    /**
+     * Runs one trial: starts and migrates a VM, kills and restarts the victim, checks the result and removes the VM.
+     */
     public KillResult run(KillPlan plan) throws IOException, InterruptedException {
         Member leader = cluster.leader();
         List<Member> others = new ArrayList<>(cluster.members());
@@ -149,7 +155,8 @@ public final class MigrationKill {
         }
         String outcome = outcome(plan.vm());
         watch.finish();
-        // A guest that died with its target before the commit goes on from its pause, and may count once more.
+        // If the target host dies before the commit, the guest resumes on the source from its pause, and may repeat a
+        // heartbeat.
         boolean wentBack =
                 plan.victim() == Victim.TARGET && plan.extent() == Extent.HOST && outcome.contains(source.name());
         watch.wrong().stream()
@@ -158,7 +165,7 @@ public final class MigrationKill {
         return new KillResult(plan, outcome, ms, wrong);
     }
 
-    /** What does not agree yet: all nodes on one owner, and the processes with the owner. */
+    /** Lists the remaining inconsistencies. All nodes must name the same owner, and only that host may run the VM. */
     private List<String> unsettled(KillPlan plan, Member source, Member target, GuestWatch watch) {
         List<String> wrong = new ArrayList<>();
         Set<String> owners = new TreeSet<>();
@@ -178,7 +185,7 @@ public final class MigrationKill {
         if (!wrong.isEmpty()) {
             return wrong;
         }
-        // A target that is back in time is offered the VM again.
+        // The migration is retried if the target restarts in time.
         if (cluster.api()
                 .get("/vms/" + plan.vm() + "/explanation")
                 .path("balance")
@@ -210,8 +217,8 @@ public final class MigrationKill {
     }
 
     /**
-     * The only complete copy died with its host: the source's before the commit, the target's after it ran there. Samples
-     * miss a guest that ran there for less than the time between two; the mark that it was about to run does not.
+     * Whether the only complete copy died with its host: the source before the commit, or the target after the guest
+     * ran there. Sampling can miss a very short run on the target, so the target's start marker is checked too.
      */
     private static boolean mayBeLost(KillPlan plan, String owner, Member source, Member target, GuestWatch watch) {
         if (plan.extent() == Extent.NODE) {
@@ -235,7 +242,7 @@ public final class MigrationKill {
         }
     }
 
-    /** Once settled it must stay so, and a VM that is said to run must work, on its host alone. */
+    /** Checks that the cluster stays consistent, and that a VM reported as running makes progress on its host only. */
     private List<String> afterwards(KillPlan plan, Member source, Member target, GuestWatch watch)
             throws InterruptedException {
         Map<String, Long> before = watch.written();

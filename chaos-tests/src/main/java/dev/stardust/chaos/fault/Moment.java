@@ -2,10 +2,10 @@ package dev.stardust.chaos.fault;
 
 /** The migration phase from which the delay of a kill is measured. */
 public enum Moment {
-    /** The order to migrate. */
+    /** The migration request. */
     ORDER,
-    /** The target has made the machine that the guest's memory is copied into. */
+    /** The target has created the VM that receives the guest's memory. */
     COPYING,
-    /** The guest stands still on the source: the last pages, the commit and the start on the target are next. */
+    /** The guest is paused on the source. The last pages, the commit and the start on the target follow. */
     PAUSE
 }

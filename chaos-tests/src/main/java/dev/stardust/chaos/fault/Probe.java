@@ -24,7 +24,7 @@ import java.util.Random;
 final class Probe {
     private static final int BLOCK_BYTES = 4_096;
 
-    /** About 120 chunks: each of five hosts is the first to be asked for some. */
+    /** About 120 chunks, so that each of the five hosts is the first choice for some of them. */
     private static final int BYTES = 4 << 20;
 
     private static final String NAME = "probe";
@@ -34,7 +34,7 @@ final class Probe {
     private final long stamp;
     private final String sha256;
 
-    /** Imports the image at a node, which is asked for all that follows too. */
+    /** Imports the image through one node, which also receives all later requests. */
     Probe(LocalCluster nodes, Member asked, Random random) throws IOException {
         this.nodes = nodes;
         this.asked = asked;
@@ -49,7 +49,7 @@ final class Probe {
         job("/images", Map.of("name", NAME, "path", file.toString()));
     }
 
-    /** What each block begins with. The rest is random, so that stores keep it as it is. */
+    /** The marker at the start of each block. The rest is random, so the chunk store keeps the blocks uncompressed. */
     long stamp() {
         return stamp;
     }
@@ -58,7 +58,7 @@ final class Probe {
         require(isReadOn(host), "a guest on " + host.name() + " got a disk error");
     }
 
-    /** Whether a guest there reads it all; if not, it was told of an error. Other bytes than the image's fail the run. */
+    /** Whether a guest on the host reads the whole image without an I/O error. Wrong data fails the run. */
     private boolean isReadOn(Member host) {
         job(
                 "/vms",
@@ -85,11 +85,13 @@ final class Probe {
                 "a guest on " + host.name() + " read data that differs from its image");
         nodes.client(asked).delete("/vms/" + NAME + "?force=true");
         LocalCluster.await(
-                "the probe VM is removed from " + host.name(), Stage.LIMIT_MS, () -> !Files.exists(host.vmFolder(NAME)));
+                "the probe VM is removed from " + host.name(),
+                Stage.LIMIT_MS,
+                () -> !Files.exists(host.vmFolder(NAME)));
         return read.isPresent();
     }
 
-    /** Frees the name for the next one. */
+    /** Removes the image, so that the next probe can use the name. */
     void remove() {
         nodes.client(asked).delete("/images/" + NAME);
     }

@@ -16,7 +16,10 @@ import java.util.concurrent.TimeUnit;
  * logs.
  */
 final class Pulse {
-    /** Heartbeats are far closer: a guest that beats here, there and here again within so long runs twice. */
+    /**
+     * Far longer than the heartbeat interval. Heartbeats on host A, then B, then A again within this time mean that the
+     * VM runs twice.
+     */
     private static final long TWICE_NS = TimeUnit.SECONDS.toNanos(3);
 
     private final List<Member> hosts;
@@ -32,7 +35,7 @@ final class Pulse {
         this.vms = vms;
     }
 
-    /** To be called many times a second. */
+    /** Samples the logs. Call many times per second. */
     synchronized void look() {
         long nowNs = System.nanoTime();
         for (String vm : vms) {
@@ -50,7 +53,7 @@ final class Pulse {
         }
     }
 
-    /** A VM's log grows on both hosts while it migrates: that is no breach. */
+    /** Runs a migration without reporting a violation, because the VM's log grows on both hosts meanwhile. */
     void whileMigrating(String vm, Runnable migration) {
         migrating = vm;
         try {
@@ -61,7 +64,7 @@ final class Pulse {
         }
     }
 
-    /** The host on which a VM has beaten last, if that was since then. */
+    /** The host of the VM's latest heartbeat, if that came after the given time. */
     synchronized Optional<Member> since(String vm, long ns) {
         return Optional.ofNullable(last.get(vm)).filter(host -> beatNs.get(host.serialLog(vm)) - ns > 0);
     }

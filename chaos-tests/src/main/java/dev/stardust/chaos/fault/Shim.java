@@ -20,7 +20,7 @@ import java.util.stream.Stream;
 final class Shim {
     private static final int BUILD_TIMEOUT_S = 60;
 
-    // Where the fields of struct dials are.
+    // Field offsets of struct dials in shim.c.
     private static final int SHIFT_S = 0;
     private static final int SYNC_MS = 8;
     private static final int DELAYED_SYNCS = 16;
@@ -30,7 +30,7 @@ final class Shim {
     private final Path file;
     private final ByteBuffer dials;
 
-    /** @param file is made, and shared with the node */
+    /** @param file the control file, which is created and shared with the node */
     Shim(Path library, Path file) throws IOException {
         this.library = library;
         this.file = file;
@@ -41,7 +41,7 @@ final class Shim {
         }
     }
 
-    /** Builds the library in a folder. */
+    /** Compiles the library into a directory. */
     static Path build(Path folder) throws IOException {
         Path source = folder.resolve("shim.c");
         Path library = folder.resolve("shim.so");
@@ -65,13 +65,13 @@ final class Shim {
         return library;
     }
 
-    /** A node's command with the library in it. Its workers do not inherit that. */
+    /** Adds the preloaded library to a node's command. The node's workers do not inherit it. */
     List<String> wrap(List<String> command) {
         return Stream.concat(Stream.of("env", "LD_PRELOAD=" + library, "STARDUST_SHIM=" + file), command.stream())
                 .toList();
     }
 
-    /** From now on the clock is so far ahead of this machine's. */
+    /** Sets the offset of the node's wall clock from the real one. */
     void shiftClock(Duration ahead) {
         dials.putLong(SHIFT_S, ahead.toSeconds());
     }

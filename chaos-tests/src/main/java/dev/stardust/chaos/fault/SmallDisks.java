@@ -26,7 +26,7 @@ final class SmallDisks implements AutoCloseable {
         mounted.add(host.data());
     }
 
-    /** Gives a file room to grow by a MiB, whatever becomes of its disk. */
+    /** Preallocates 1 MiB, so that the file can grow when its disk is full. */
     static void reserve(Path file) throws IOException {
         run(
                 "fallocate",
@@ -38,7 +38,7 @@ final class SmallDisks implements AutoCloseable {
                 file.toString());
     }
 
-    /** Takes all the space that there is now. */
+    /** Uses up all free space. */
     static void fill(Member host) throws IOException {
         ByteBuffer zeros = ByteBuffer.allocate(1 << 20);
         try (FileChannel ballast =
@@ -47,7 +47,7 @@ final class SmallDisks implements AutoCloseable {
                 try {
                     ballast.write(zeros.clear());
                 } catch (IOException e) {
-                    // Only the words of the system tell that it is full, and those depend on the language.
+                    // ENOSPC shows only in the localized message, so check the free space instead.
                     if (Files.getFileStore(host.data()).getUsableSpace() >= zeros.capacity()) {
                         throw e;
                     }
@@ -64,7 +64,7 @@ final class SmallDisks implements AutoCloseable {
         External.run(TIMEOUT_S, List.of(command));
     }
 
-    /** What they hold stays in its place, for the logs of a run that failed. */
+    /** Unmounts the file systems but keeps their content in place, so that the logs of a failed run survive. */
     @Override
     public void close() throws IOException {
         for (Path disk : mounted) {

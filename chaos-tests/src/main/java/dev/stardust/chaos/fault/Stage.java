@@ -26,10 +26,13 @@ record Stage(
     static final int LIMIT_MS = 180_000;
     static final long LOOK_MS = 50;
 
-    /** Of a fault that VMs may outlast where they are: longer than a lease and the failover that follows its end. */
+    /** The duration of a fault that need not cause a failover. It is longer than a lease plus the failover after it. */
     static final int OUTLAST_S = 20;
 
-    /** A blow lasts until the VMs of its host run elsewhere, but no longer: a link that flaps may keep its lease. */
+    /**
+     * A fault lasts until its host's VMs have failed over, but at most this long, because a flapping link may keep its
+     * lease.
+     */
     private static final int LONGEST_S = 45;
 
     /** An action that runs about once per second during a fault. The first call passes 0. */
@@ -37,7 +40,7 @@ record Stage(
         void at(int second) throws IOException;
     }
 
-    /** Where a VM has beaten last. */
+    /** The host of the VM's latest heartbeat. */
     Member hostOf(String vm) {
         return pulse.since(vm, System.nanoTime() - TimeUnit.MILLISECONDS.toNanos(LIMIT_MS))
                 .orElseThrow();
@@ -53,21 +56,23 @@ record Stage(
         return others.get(random.nextInt(others.size()));
     }
 
-    /** A new image, imported at that host. */
+    /** Imports a new probe image through the given node. */
     Probe probe(Member asked) throws IOException {
         return new Probe(nodes, asked, random);
     }
 
-    /** Strikes a host until its VMs run elsewhere, and heals it; tells what became of them. */
+    /** Applies a fault until the host's VMs have failed over, then removes it. Returns a description of the outcome. */
     String strike(Blow blow, Member host) throws IOException, InterruptedException {
         List<String> its = vmsOn(host);
         Optional<String> moved = untilMoved(host, LONGEST_S, second -> blow.strike(host, places.get(host), second));
         blow.heal(nodes, host, places.get(host));
-        require(moved.isPresent() || blow == Blow.FLAPPING, "the VMs " + its + " did not fail over within " + LONGEST_S + " s");
+        require(
+                moved.isPresent() || blow == Blow.FLAPPING,
+                "the VMs " + its + " did not fail over within " + LONGEST_S + " s");
         return moved.orElse("VMs stayed on the host");
     }
 
-    /** Waits until all VMs of a host run elsewhere, and tells how long that took; empty if they do not in time. */
+    /** Waits until all of a host's VMs run elsewhere, and describes how long that took. Returns empty on timeout. */
     Optional<String> untilMoved(Member host, int longestS, EachSecond meanwhile)
             throws IOException, InterruptedException {
         List<String> its = vmsOn(host);
@@ -85,23 +90,28 @@ record Stage(
         return Optional.empty();
     }
 
-    /** Each node says of each VM that it runs, and is guarded; its guest beats there, and no other host has anything of it. */
+    /**
+     * Waits until every node reports every VM as running and protected by failover. Each guest must send heartbeats on
+     * the reported host, and no other host may have its directory.
+     */
     void settle() {
         long sinceNs = System.nanoTime();
         for (Member asked : nodes.members()) {
             for (String vm : vms) {
-                LocalCluster.await(asked.name() + " reports " + vm + " as running and protected by failover", LIMIT_MS, () -> {
-                    JsonNode told = nodes.client(asked).get("/vms/" + vm + "/explanation");
-                    return told.path("state").asText().equals("running")
-                            && told.path("death").asText().startsWith("another host")
-                            && pulse.since(vm, sinceNs)
-                                    .map(Member::name)
-                                    .equals(Optional.of(told.path("host").asText()))
-                            && nodes.members().stream()
-                                            .filter(host -> Files.exists(host.vmFolder(vm)))
-                                            .count()
-                                    == 1;
-                });
+                LocalCluster.await(
+                        asked.name() + " reports " + vm + " as running and protected by failover", LIMIT_MS, () -> {
+                            JsonNode told = nodes.client(asked).get("/vms/" + vm + "/explanation");
+                            return told.path("state").asText().equals("running")
+                                    && told.path("death").asText().startsWith("another host")
+                                    && pulse.since(vm, sinceNs)
+                                            .map(Member::name)
+                                            .equals(Optional.of(
+                                                    told.path("host").asText()))
+                                    && nodes.members().stream()
+                                                    .filter(host -> Files.exists(host.vmFolder(vm)))
+                                                    .count()
+                                            == 1;
+                        });
             }
         }
 

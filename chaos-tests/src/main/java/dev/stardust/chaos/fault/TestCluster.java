@@ -29,9 +29,9 @@ public final class TestCluster implements AutoCloseable {
     }
 
     /**
-     * Starts a cluster of so many nodes and imports a disk image made of {@code seed}.
+     * Starts a cluster of {@code size} nodes and imports a random disk image generated from {@code seed}.
      *
-     * @param folder an existing folder whose path is short: unix sockets live below it
+     * @param folder an existing directory, whose path must be short enough for Unix sockets
      */
     public static TestCluster start(Path folder, int size, long seed) throws IOException {
         LocalCluster nodes = new LocalCluster(folder);
@@ -57,12 +57,10 @@ public final class TestCluster implements AutoCloseable {
         }
     }
 
-    /** The processes. */
     public LocalCluster nodes() {
         return nodes;
     }
 
-    /** All nodes. */
     public List<Member> members() {
         return nodes.members();
     }
@@ -72,7 +70,7 @@ public final class TestCluster implements AutoCloseable {
         return nodes.client(members().get(0));
     }
 
-    /** Posts work to the first node and waits for its result. */
+    /** Submits a job to the first node and waits for its result. */
     public JsonNode job(String path, Object body) {
         return Jobs.await(api(), api().post(path, body), path, state -> {});
     }
@@ -92,23 +90,24 @@ public final class TestCluster implements AutoCloseable {
                         args,
                         "host",
                         host.name()));
-        LocalCluster.await(vm + " has checked its memory and disk on " + host.name(), GUEST_TIMEOUT_MS, () -> GuestLog.read(host.serialLog(vm))
-                .last()
-                .map(h -> h.n() > 1 && h.diskChecked() > 0)
-                .orElse(false));
+        LocalCluster.await(
+                vm + " has checked its memory and disk on " + host.name(), GUEST_TIMEOUT_MS, () -> GuestLog.read(
+                                host.serialLog(vm))
+                        .last()
+                        .map(h -> h.n() > 1 && h.diskChecked() > 0)
+                        .orElse(false));
     }
 
-    /** What a node says of a VM. */
+    /** A VM's status as the given node reports it. */
     public JsonNode vm(Member asked, String vm) {
         return nodes.client(asked).get("/vms/" + vm);
     }
 
-    /** The node that leads the registry. */
     public Member leader() {
         return nodes.member(api().get("/cluster").path("leader").asText());
     }
 
-    /** Ends all processes of the cluster. */
+    /** Kills all processes of the cluster. */
     @Override
     public void close() {
         nodes.close();

@@ -4,6 +4,6 @@ package dev.stardust.chaos.fault;
 public enum Victim {
     SOURCE,
     TARGET,
-    /** The leader of the registry, which is neither source nor target. */
+    /** The leader, which is neither the source nor the target. */
     LEADER
 }

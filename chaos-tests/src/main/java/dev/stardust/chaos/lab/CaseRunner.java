@@ -10,7 +10,7 @@ import java.util.concurrent.TimeUnit;
 
 /** Runs lab test cases one at a time and prints a result line for each. A case that hangs fails at its timeout. */
 final class CaseRunner {
-    /** What is printed of a failed case's guests: their last lines. */
+    /** The number of trailing console lines that are printed for a failed case. */
     private static final int MAX_LINES = 80;
 
     private static final int UNWIND_LIMIT_MS = 5_000;
@@ -23,7 +23,7 @@ final class CaseRunner {
         this.out = out;
     }
 
-    /** Runs one case; returns whether its guest stood still, see {@link Verdict#isStuck}. */
+    /** Runs one case and returns whether its guest got stuck. See {@link Verdict#isStuck}. */
     boolean run(LinuxCase linuxCase) {
         print(new Marker(linuxCase.name(), Kind.BEGIN, ""));
         long start = System.nanoTime();
@@ -50,7 +50,7 @@ final class CaseRunner {
         return new Verdict(linuxCase.name(), false, why, List.of()).isStuck();
     }
 
-    /** Why it failed, or null. */
+    /** Runs the case and returns its failure, or null. */
     private static Throwable attempt(LinuxCase linuxCase, LabContext context) {
         Throwable[] failure = new Throwable[1];
         Thread thread = new Thread(
@@ -65,13 +65,13 @@ final class CaseRunner {
         thread.setDaemon(true);
         thread.start();
         try {
-            // Its own waiting ends with its time; this is for a case that waits for something else.
+            // The case's waits have their own deadline. This timeout catches a case that blocks on something else.
             thread.join(linuxCase.limit().toMillis() + UNWIND_LIMIT_MS);
             if (!thread.isAlive()) {
                 return failure[0];
             }
-            CaseFailure hang =
-                    new CaseFailure("the case did not finish within " + linuxCase.limit().toSeconds() + " s");
+            CaseFailure hang = new CaseFailure(
+                    "the case did not finish within " + linuxCase.limit().toSeconds() + " s");
             hang.setStackTrace(thread.getStackTrace());
             thread.interrupt();
             return hang;
@@ -91,7 +91,7 @@ final class CaseRunner {
         return text.toString().lines().toList();
     }
 
-    /** Prints lines that may say anything: none of them can be a marker. */
+    /** Prints untrusted lines with a prefix, so that none can be parsed as a marker. */
     private void relay(List<String> lines) {
         for (String line : lines.subList(Math.max(0, lines.size() - MAX_LINES), lines.size())) {
             out.print("| " + line.replaceAll("\\p{Cntrl}", "?") + "\n");

@@ -13,7 +13,7 @@ import java.util.List;
  * which boot the same kernel with different command lines. Entry "one" boots by default after a few seconds.
  */
 final class CdImages {
-    /** A file for guests to read, and what it says. */
+    /** A test file on the CD, and its content. */
     private static final String FILE = "hello.txt";
 
     private static final String TEXT = "hello from the CD\n";
@@ -34,7 +34,7 @@ final class CdImages {
         this.initramfs = initramfs;
     }
 
-    /** Makes the CDs of those cases that have one, and puts the BIOS beside them if any needs it. */
+    /** Builds the CD of each case that has one, and copies the BIOS if any case needs it. */
     void make(List<LinuxCase> cases, Path folder) throws IOException {
         for (LinuxCase each : cases) {
             if (each.needsBios()) {

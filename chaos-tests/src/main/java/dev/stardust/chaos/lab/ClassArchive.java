@@ -25,10 +25,10 @@ final class ClassArchive {
     private ClassArchive() {}
 
     /**
-     * Makes it, of the classes that the build's rehearsal has loaded.
+     * Builds the archive from the class lists that the build recorded.
      *
-     * @param runtime of Java, the same as in the lab
-     * @param folder the one that the class path is relative to, here and in the lab
+     * @param runtime the Java runtime that the lab machine uses
+     * @param folder the directory that the class path is relative to, here and in the lab machine
      */
     static void make(Path runtime, Path folder, List<String> classPath, Path archive) throws IOException {
         Set<String> classes = new LinkedHashSet<>();
@@ -36,7 +36,8 @@ final class ClassArchive {
             classes.addAll(Files.readAllLines(list));
         }
         if (classes.isEmpty()) {
-            LOG.warn("no class list was found, so Java starts more slowly in the lab machine. Run './stardust" + " build' to create it");
+            LOG.warn("no class list was found, so Java starts more slowly in the lab machine. Run './stardust"
+                    + " build' to create it");
             return;
         }
         Path list = Files.write(archive.resolveSibling("classes"), classes);
@@ -54,7 +55,9 @@ final class ClassArchive {
                             "-cp",
                             String.join(":", classPath)));
         } catch (ToolException e) {
-            LOG.warn("cannot create the class archive, so Java starts more slowly in the lab machine: {}", e.getMessage());
+            LOG.warn(
+                    "cannot create the class archive, so Java starts more slowly in the lab machine: {}",
+                    e.getMessage());
         } finally {
             Files.delete(list);
         }

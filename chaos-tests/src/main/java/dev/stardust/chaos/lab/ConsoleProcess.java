@@ -26,21 +26,21 @@ final class ConsoleProcess {
     private static final Logger LOG = LoggerFactory.getLogger(ConsoleProcess.class);
     private static final int LOOK_MS = 50;
 
-    /** What a lab may take to power off. */
+    /** The time allowed for a lab machine to power off. */
     private static final Duration END_LIMIT = Duration.ofSeconds(10);
 
-    /** What the answer to the last question may take. */
+    /** The time allowed for the diagnostic output before a hung process is killed. */
     private static final Duration ANSWER_LIMIT = Duration.ofSeconds(3);
 
     private ConsoleProcess() {}
 
     /**
-     * Runs it to its end.
+     * Runs the process until it exits or is killed.
      *
-     * @param console gets its lines
-     * @param log gets them with the seconds since the start before each
-     * @param limit after which it is killed
-     * @return how it ended, in words
+     * @param console receives the output lines
+     * @param log receives the same lines, prefixed with the seconds since the start
+     * @param limit the timeout after which the process is killed
+     * @return a description of how the process stopped
      */
     static String run(List<String> command, LabConsole console, Path log, Duration limit, ProcessCare care)
             throws IOException {
@@ -51,7 +51,7 @@ final class ConsoleProcess {
                     new ProcessBuilder(guarded).redirectErrorStream(true).start();
             Thread reader = new Thread(() -> read(process, console, log), "console");
             teardown.add(() -> {
-                // By its handle: a process that is destroyed directly loses what was not yet read of its output.
+                // Kill through the handle, because Process.destroyForcibly discards unread output.
                 process.toHandle().destroyForcibly();
                 reader.join(END_LIMIT.toMillis());
             });

@@ -12,12 +12,12 @@ final class Ext4Image {
     private static final int MKFS_TIMEOUT_S = 120;
     private static final long MIB = 1 << 20;
 
-    /** For the file system's own tables; what stays unused costs nothing, the file is sparse. */
+    /** Space for file system metadata. Unused space costs nothing, because the file is sparse. */
     private static final long SPARE_MIB = 64;
 
     private Ext4Image() {}
 
-    /** Makes an image that has what is in a folder. */
+    /** Builds an image with the contents of a directory. */
     static void make(Path folder, Path image) throws IOException {
         long bytes;
         try (Stream<Path> files = Files.walk(folder)) {

@@ -28,12 +28,12 @@ public record GuestFiles(Path bzImage, Path vmlinux, Path initramfs, Path discs,
         return discs.resolve(BIOS);
     }
 
-    /** The disk that is a guest's root, as it is at first. */
+    /** The initial root disk of a guest. */
     public Path root() {
         return discs.resolve(ROOT);
     }
 
-    /** The initramfs whose init is our agent. */
+    /** The initramfs whose init is the guest agent. */
     public Path agentInitramfs() {
         return discs.resolve(AGENT);
     }

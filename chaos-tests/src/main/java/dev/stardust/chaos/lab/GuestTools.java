@@ -20,10 +20,10 @@ public final class GuestTools {
     private GuestTools() {}
 
     /**
-     * Makes the folder.
+     * Creates the directory.
      *
-     * @param debian package of each program, by the program's name
-     * @throws ToolException if one is not installed
+     * @param debian maps each program's name to its Debian package
+     * @throws ToolException if a program is not installed
      */
     public static Path folder(Path folder, Map<String, String> debian) throws IOException {
         Path bin = Files.createDirectories(folder.resolve("bin"));
@@ -32,7 +32,8 @@ public final class GuestTools {
             Path program = External.find(each.getKey())
                     .orElseThrow(() -> new ToolException(
                             ToolException.REFUSED,
-                            each.getKey() + " is not installed. Run 'sudo apt-get install --no-install-recommends " + each.getValue() + "'"));
+                            each.getKey() + " is not installed. Run 'sudo apt-get install --no-install-recommends "
+                                    + each.getValue() + "'"));
             Files.copy(program, bin.resolve(each.getKey()));
             for (Map.Entry<String, Path> library :
                     SharedLibraries.of(List.of(program), folder).entrySet()) {
@@ -45,7 +46,7 @@ public final class GuestTools {
         return folder;
     }
 
-    /** How a program of such a folder is started, by its own loader; to be added to. */
+    /** Returns a modifiable command that starts a copied program through the copied dynamic loader. */
     public static List<String> command(Path folder, String program) {
         return new ArrayList<>(List.of(
                 folder.resolve(LOADER).toString(),
@@ -54,7 +55,7 @@ public final class GuestTools {
                 folder.resolve("bin").resolve(program).toString()));
     }
 
-    /** A disk image with what is in a folder. */
+    /** Builds a disk image with the contents of a directory. */
     public static Path image(Path folder, Path image) throws IOException {
         Ext4Image.make(folder, image);
         return image;

@@ -23,22 +23,22 @@ public final class HostKvm {
     private static final long START = Elf64.LOAD_START;
     private static final int PORT = 0x10;
 
-    /** lock cmpxchg16b (%rsp); out %al, $PORT. Linux's allocator cannot do without the first. */
+    /** lock cmpxchg16b (%rsp); out %al, $PORT. Linux's allocator requires the first instruction. */
     private static final byte[] CODE = {(byte) 0xf0, 0x48, 0x0f, (byte) 0xc7, 0x0c, 0x24, (byte) 0xe6, PORT};
 
     private HostKvm() {}
 
-    /** Whether an unmodified Linux can run on it. */
+    /** Whether this host's KVM can run an unmodified Linux. */
     public static boolean runsLinux() throws IOException {
         return cpuVirtualizes(Files.readString(Path.of("/proc/cpuinfo"))) && runsWideExchange();
     }
 
-    /** Whether this {@code /proc/cpuinfo} is of a CPU with AMD's or Intel's virtualization. */
+    /** Whether this {@code /proc/cpuinfo} text shows AMD-V or Intel VT-x. */
     static boolean cpuVirtualizes(String cpuinfo) {
         return CPU_VIRTUALIZES.matcher(cpuinfo).find();
     }
 
-    /** Whether a guest's kernel code can do what Linux's allocator cannot do without. */
+    /** Whether guest kernel code can execute cmpxchg16b. */
     static boolean runsWideExchange() {
         try (KvmSystem kvm = KvmSystem.open();
                 GuestMemory memory = GuestMemory.create(MEMORY_BYTES);

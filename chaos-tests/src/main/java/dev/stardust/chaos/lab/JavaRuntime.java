@@ -18,7 +18,7 @@ final class JavaRuntime {
     private JavaRuntime() {}
 
     /**
-     * The runtime's folder. It has no class archive of its own: see {@link ClassArchive}.
+     * Returns the runtime's directory. It contains no class archive; see {@link ClassArchive}.
      *
      * @throws dev.stardust.chaos.ToolException if this JDK has no jlink
      */
@@ -39,7 +39,7 @@ final class JavaRuntime {
                                 folder.toString())));
     }
 
-    /** Its programs and libraries, to be looked at for what they need. */
+    /** The runtime's executables and libraries, whose dependencies must be copied too. */
     static List<Path> binaries(Path runtime) throws IOException {
         List<Path> all = new ArrayList<>(List.of(runtime.resolve("bin/java")));
         try (Stream<Path> files = Files.walk(runtime.resolve("lib"))) {

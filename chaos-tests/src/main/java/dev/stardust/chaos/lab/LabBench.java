@@ -15,11 +15,9 @@ public final class LabBench implements AutoCloseable {
     private final LinuxCase linuxCase;
 
     /**
-     * Prepares.
-     *
-     * @param caseName the case's
-     * @param folder takes images, which go, and the console log, which stays
-     * @param more files and folders that the case finds beside the discs ({@link GuestFiles#discs})
+     * @param caseName the name of the lab test case
+     * @param folder receives temporary images and the console log, which is kept
+     * @param more files and directories to add to {@link GuestFiles#discs}
      */
     public LabBench(String caseName, Path folder, List<Path> more) throws IOException {
         linuxCase = LinuxCases.named(caseName);
@@ -32,10 +30,10 @@ public final class LabBench implements AutoCloseable {
     }
 
     /**
-     * Runs it.
+     * Runs the benchmark.
      *
-     * @return what the case noted
-     * @throws ToolException if it failed, with its console
+     * @return the measurements that the case reported
+     * @throws ToolException with the console output, if the case failed
      */
     public String run() throws IOException {
         Verdict verdict = run.run(linuxCase.name(), List.of(linuxCase)).get(0);
@@ -45,7 +43,7 @@ public final class LabBench implements AutoCloseable {
         return verdict.detail();
     }
 
-    /** Removes what its labs shared. */
+    /** Deletes the temporary files. */
     @Override
     public void close() throws IOException {
         run.close();

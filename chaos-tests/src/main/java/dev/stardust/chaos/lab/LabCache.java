@@ -21,16 +21,18 @@ public record LabCache(Path folder) {
 
     /** Creates a cache entry (a file or a directory) at a path that does not exist yet. */
     public interface Maker {
-        /** Makes it. */
         void make(Path path) throws IOException;
     }
 
-    /** This user's. */
+    /** The current user's cache. */
     public static LabCache ofUser() {
         return new LabCache(BuildCache.folder().resolve("lab"));
     }
 
-    /** The entry, made before if it is not there. Others may do the same meanwhile: the first whole one stays. */
+    /**
+     * Returns an entry, creating it if it is missing. If several processes create it concurrently, the first to finish
+     * wins.
+     */
     public Path get(String name, Maker maker) throws IOException {
         Path entry = folder.resolve(name);
         if (Files.exists(entry)) {

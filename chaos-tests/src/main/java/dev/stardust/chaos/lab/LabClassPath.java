@@ -13,7 +13,7 @@ import java.util.spi.ToolProvider;
  * machine.
  */
 final class LabClassPath {
-    /** How the wanted artifacts' names begin, those first whose classes are most. */
+    /** Name prefixes of the required artifacts, with the ones that supply the most classes first. */
     private static final List<String> ARTIFACTS = List.of(
             "hypervisor-native",
             "chaos-tests",
@@ -35,9 +35,9 @@ final class LabClassPath {
     private LabClassPath() {}
 
     /**
-     * The wanted elements of a class path: jars, and folders of classes that Maven made.
+     * Selects the required jars and Maven class directories from a class path.
      *
-     * @param nodes whether the cases use parts of a node, which need all that is not for tests alone
+     * @param nodes whether the cases run node code, which needs everything except test classes
      */
     static List<Path> wanted(String classPath, boolean nodes) {
         List<Path> wanted = new ArrayList<>();
@@ -60,7 +60,7 @@ final class LabClassPath {
         return wanted;
     }
 
-    /** The name of the artifact: of the jar, or of the module whose {@code target/classes} it is; else empty. */
+    /** The name of the jar, or of the module for a {@code target/classes} directory. Empty for anything else. */
     private static String artifact(Path element) {
         if (element.toString().endsWith(".jar")) {
             return element.getFileName().toString();
@@ -71,9 +71,9 @@ final class LabClassPath {
     }
 
     /**
-     * Copies elements into a folder, as jars.
+     * Copies class path elements into a directory as jars.
      *
-     * @return their names, in the order of the class path
+     * @return the jars' names, in class path order
      */
     static List<String> copy(List<Path> elements, Path folder) throws IOException {
         List<String> names = new ArrayList<>();

@@ -10,16 +10,16 @@ import java.util.function.Consumer;
 
 /** Parses the console output of a run of lab test cases into a result and a log for each case. Thread-safe. */
 final class LabConsole {
-    /** What the lab's kernel says when it fails; it may, when it has several CPUs. */
+    /** Messages that show a failure of the lab's kernel, which can happen when it has several CPUs. */
     private static final List<String> KERNEL_FAILURES = List.of("soft lockup", "Kernel panic - not syncing");
 
-    /** Begins a line of a guest. */
+    /** The prefix of a line of guest output. */
     private static final String RELAYED = "| ";
 
-    /** What the cases' program says now and then, so that one knows that the lab does not hang. */
+    /** The keep-alive line that the test runner prints periodically. */
     static final String ALIVE = "lab: alive";
 
-    /** Lines shown of a case that came to no end, or to none at all. */
+    /** The number of trailing lines shown for a case that never started. */
     private static final int TAIL_LINES = 60;
 
     private final List<String> names;
@@ -30,22 +30,22 @@ final class LabConsole {
     private boolean kernelFailed;
     private long heard;
 
-    /** Of a run of these cases. */
+    /** @param names the cases that are expected to run */
     LabConsole(List<String> names) {
         this(names, line -> {});
     }
 
-    /** As {@link #LabConsole(List)}, with somebody who gets every line too. */
+    /** Like {@link #LabConsole(List)}, with a listener that also receives every line. */
     LabConsole(List<String> names, Consumer<String> listener) {
         this.names = List.copyOf(names);
         this.listener = listener;
     }
 
-    /** Takes a line. */
+    /** Processes a console line. */
     synchronized void add(String raw) {
         String line = raw.stripTrailing();
         if (line.isEmpty()) {
-            return; // The echo of what was written to wake it tells nothing of the program.
+            return; // The echo of the watchdog's newline does not show that the test runner is alive.
         }
         heard++;
         listener.accept(line);
@@ -73,7 +73,7 @@ final class LabConsole {
         return lines.subList(begins.getOrDefault(name, Math.max(0, end - limit)), end);
     }
 
-    /** How many lines came so far. */
+    /** The number of non-empty lines received. */
     synchronized long heard() {
         return heard;
     }
@@ -83,20 +83,20 @@ final class LabConsole {
         return kernelFailed;
     }
 
-    /** Whether each of these cases came to an end. */
+    /** Whether every case has a result. */
     synchronized boolean isComplete() {
         return verdicts.keySet().containsAll(names);
     }
 
-    /** Whether a case came to no end. */
+    /** Whether a case has no result. */
     synchronized boolean isUnfinished(String name) {
         return !verdicts.containsKey(name);
     }
 
     /**
-     * What became of each case.
+     * Returns the result of each case. A case without a result marker has failed.
      *
-     * @param end how the run ended, for cases that have no marker: they failed
+     * @param end how the run stopped, used as the reason for such cases
      */
     synchronized List<Verdict> verdicts(String end) {
         List<Verdict> all = new ArrayList<>();

@@ -16,8 +16,8 @@ import java.util.stream.Stream;
  */
 public final class LabContext implements AutoCloseable {
     /**
-     * Quiet, without what this machine does not have, and ending at once where Linux would wait for somebody to look. In a
-     * lab KVM does not learn what a guest writes to XCR0, so the guest must not count on it.
+     * Boots quietly, skips absent hardware and reboots immediately on a panic. In a lab machine, KVM is not notified of
+     * guest writes to XCR0, so XSAVE is disabled.
      */
     private static final String COMMAND_LINE = "console=ttyS0 quiet reboot=k panic=-1 8250.nr_uarts=1 pci=off"
             + " mitigations=off lsm=capability noxsave case=";
@@ -38,12 +38,11 @@ public final class LabContext implements AutoCloseable {
         deadlineNs = System.nanoTime() + linuxCase.limit().toNanos();
     }
 
-    /** What guests boot from. */
     public GuestFiles files() {
         return files;
     }
 
-    /** A folder of this case. */
+    /** The case's temporary directory. */
     public Path folder() {
         return folder.path();
     }
@@ -62,31 +61,31 @@ public final class LabContext implements AutoCloseable {
         return files.cd(linuxCase.name());
     }
 
-    /** Where the serial output of a guest of that name must go. */
+    /** The path of the serial log for a guest with this name. */
     public Path serialLog(String guest) {
         return folder().resolve(guest + ".serial");
     }
 
-    /** Builds a machine, whose serial log is {@link #serialLog} of its name, and starts it. */
+    /** Creates and starts a VM. Its serial log must be the {@link #serialLog} for its name. */
     public LabGuest start(MachineSpec spec, BlockBackend... disks) {
         LabGuest guest = build(spec, disks);
         guest.resume();
         return guest;
     }
 
-    /** As {@link #start}, but leaves it as it was built. */
+    /** Like {@link #start}, but leaves the VM paused. */
     public LabGuest build(MachineSpec spec, BlockBackend... disks) {
         return build(spec, List.of(), disks);
     }
 
-    /** As {@link #start}, with more devices. */
+    /** Like {@link #start}, with additional devices. */
     public LabGuest start(MachineSpec spec, List<DevicePart> parts, BlockBackend... disks) {
         LabGuest guest = build(spec, parts, disks);
         guest.resume();
         return guest;
     }
 
-    /** As {@link #build}, with more devices. */
+    /** Like {@link #build}, with additional devices. */
     public LabGuest build(MachineSpec spec, List<DevicePart> parts, BlockBackend... disks) {
         synchronized (guests) {
             check(!closed, "cannot create a guest: the case has timed out");
@@ -97,14 +96,14 @@ public final class LabContext implements AutoCloseable {
         }
     }
 
-    /** Fails the case unless something is as it should be. */
+    /** Fails the case with the given message unless the condition is true. */
     public static void check(boolean ok, String otherwise) {
         if (!ok) {
             throw new CaseFailure(otherwise);
         }
     }
 
-    /** Puts a figure beside the verdict. */
+    /** Adds a measurement to the case's result line. */
     public void note(String figure) {
         synchronized (notes) {
             notes.add(figure);
@@ -117,7 +116,7 @@ public final class LabContext implements AutoCloseable {
         }
     }
 
-    /** Follows the serial log of a guest that somebody else has started; it may not be there yet. */
+    /** Follows the serial log of a guest that a node started. The file need not exist yet. */
     public LogLines follow(Path serialLog) {
         synchronized (guests) {
             LogLines lines = new LogLines(serialLog, deadlineNs);
@@ -137,7 +136,7 @@ public final class LabContext implements AutoCloseable {
         }
     }
 
-    /** Ends all guests and deletes the folder. */
+    /** Destroys all guests and deletes the directory. */
     @Override
     public void close() throws IOException {
         synchronized (guests) {

@@ -19,10 +19,10 @@ import java.util.function.Supplier;
 
 /** A VM started by a lab test case, with access to its serial output. Every wait fails at the case's timeout. */
 public final class LabGuest {
-    /** Seldom: in a lab with one CPU each look takes it from the guest. */
+    /** Poll rarely, because in a single-CPU lab machine each poll takes time from the guest. */
     private static final int LOOK_MS = 100;
 
-    /** A guest that does nothing for so long, not even on a busy machine, does nothing any more. */
+    /** A guest without a VM exit for this long is stuck, even on a busy machine. */
     private static final long STILL_LIMIT_NS = TimeUnit.MINUTES.toNanos(1);
 
     private static final int STEP_LIMIT_S = 30;
@@ -41,12 +41,12 @@ public final class LabGuest {
         return machine;
     }
 
-    /** Starts it, or lets it go on. */
+    /** Starts or resumes the guest. */
     public void resume() {
         await(machine.resume());
     }
 
-    /** What it wrote so far, in whole lines. */
+    /** The complete lines of serial output so far. */
     public List<String> lines() {
         String text = output();
         int end = text.lastIndexOf('\n');
@@ -62,14 +62,14 @@ public final class LabGuest {
     }
 
     /**
-     * Waits until the guest has written a line that has this text in it, at whatever time.
+     * Waits until the serial log has a line that contains the text. Earlier lines count too.
      *
      * @return the first such line
-     * @throws CaseFailure if the guest ends without it, or the case's time is over
+     * @throws CaseFailure if the guest stops first, or the case times out
      */
     public String awaitLine(String text) {
         return poll("no line with '" + text + "'", () -> {
-            // Asked before the log is read: a guest that has ended writes no more.
+            // Read the status before the log, so that the log of a stopped guest is complete.
             MachineStatus status = machine.statusNow();
             Optional<String> line =
                     lines().stream().filter(l -> l.contains(text)).findFirst();
@@ -81,25 +81,24 @@ public final class LabGuest {
     }
 
     /**
-     * Waits until something else than a line is as it should be.
+     * Waits until a condition is true.
      *
-     * @param what what it is, for the user
-     * @throws CaseFailure if the guest ends before, or the case's time is over
+     * @param what describes the condition in error messages
+     * @throws CaseFailure if the guest stops first, or the case times out
      */
     public void awaitThat(String what, BooleanSupplier holds) {
         poll(what + ": not seen", () -> {
             MachineStatus status = machine.statusNow();
             boolean seen = holds.getAsBoolean();
-            LabContext.check(
-                    seen || !isOver(status), what + ": not seen before the VM stopped: " + status);
+            LabContext.check(seen || !isOver(status), what + ": not seen before the VM stopped: " + status);
             return seen ? Optional.of(true) : Optional.empty();
         });
     }
 
     /**
-     * Waits until the guest has powered off or asked for a reset.
+     * Waits until the guest has powered off or requested a reset.
      *
-     * @throws CaseFailure if the machine fails, or the case's time is over
+     * @throws CaseFailure if the VM fails, or the case times out
      */
     public MachineStatus awaitEnd() {
         MachineStatus end = awaitOver();
@@ -107,7 +106,7 @@ public final class LabGuest {
         return end;
     }
 
-    /** Waits until the machine is over, well or not. */
+    /** Waits until the VM has stopped or failed. */
     public MachineStatus awaitOver() {
         return poll("the VM did not stop", () -> {
             MachineStatus status = machine.statusNow();
@@ -139,10 +138,11 @@ public final class LabGuest {
             }
         }
         throw new CaseFailure(
-                otherwise + " within the case's time, or the guest was inactive for a minute; the machine: " + machine.statusNow());
+                otherwise + " within the case's time, or the guest was inactive for a minute; the machine: "
+                        + machine.statusNow());
     }
 
-    /** Waits for a step of the machine. */
+    /** Waits for an asynchronous VM operation. */
     public static <T> T await(CompletionStage<T> step) {
         try {
             return step.toCompletableFuture().get(STEP_LIMIT_S, TimeUnit.SECONDS);

@@ -35,7 +35,7 @@ record LabImages(Path kernel, Path initramfs, Path base, Path work, Path result)
     private static final String KERNELS = "boot";
     private static final String DISCS = "discs";
 
-    /** Makes them in a folder that is empty, with what is cached. */
+    /** Builds the images in an empty directory, using cached parts where possible. */
     static LabImages make(
             LabCache cache, LabLinux linux, Path guestInitramfs, Path discs, Path result, LabJars jars, Path folder)
             throws IOException {
@@ -96,7 +96,7 @@ record LabImages(Path kernel, Path initramfs, Path base, Path work, Path result)
                     WORK.resolve(DISCS),
                     RESULT);
             copyTree(discs, root.resolve(DISCS));
-            // Moving the archive to a random address, as is usual, would be half a second there.
+            // Relocating the archive to a random address would take half a second in the lab machine.
             List<String> arguments = new ArrayList<>(List.of(
                     "-XX:SharedArchiveFile=" + LabJars.ARCHIVE,
                     "-XX:+UnlockDiagnosticVMOptions",

@@ -14,7 +14,7 @@ import java.util.List;
 final class LabInitramfs {
     private static final int BUILD_TIMEOUT_S = 60;
 
-    /** What the lab's kernel needs, before anything else runs. */
+    /** The modules that the lab's kernel loads at boot. */
     private static final List<String> LAB_MODULES = List.of(
             "irqbypass",
             "kvm",
@@ -31,7 +31,7 @@ final class LabInitramfs {
             "nft_ct",
             "nft_fib_ipv4");
 
-    /** What guests can load by the {@code load} of their script; each brings along what it needs. */
+    /** The modules that a guest script can {@code load}, each with its dependencies. */
     private static final List<String> GUEST_MODULES = List.of(
             "virtio_mmio",
             "virtio_blk",
@@ -54,12 +54,12 @@ final class LabInitramfs {
         this.linux = linux;
     }
 
-    /** Writes the lab's. */
+    /** Writes the lab machine's initramfs. */
     void writeForLab(Path file) throws IOException {
         writeForLab(file, "lab-init.sh", LAB_MODULES);
     }
 
-    /** Writes that of a lab with another script, which loads these modules. */
+    /** Writes a lab machine's initramfs with the given init script and modules. */
     void writeForLab(Path file, String init, List<String> needed) throws IOException {
         try (CpioWriter out = begin(file, init)) {
             List<String> order = linux.modules().loadOrder(needed);
@@ -68,7 +68,7 @@ final class LabInitramfs {
         }
     }
 
-    /** Writes the guests': one for all cases. */
+    /** Writes the initramfs that the guests of all cases share. */
     void writeForGuests(Path file, List<LinuxCase> cases) throws IOException {
         try (CpioWriter out = begin(file, "guest-init.sh")) {
             modules(out, linux.modules().loadOrder(GUEST_MODULES));
@@ -89,7 +89,7 @@ final class LabInitramfs {
         }
     }
 
-    /** Builds a program of ours, which needs no library in the guest. */
+    /** Compiles a helper program statically, because the guest has no libraries. */
     private static byte[] program(Path folder, String name) throws IOException {
         Path source = folder.resolve(name + ".c");
         Path program = folder.resolve(name);

@@ -12,16 +12,16 @@ import java.util.List;
  * @param classPath the jars, relative to that directory
  */
 record LabJars(Path folder, List<String> classPath) {
-    /** The archive's place in the folder. It is missing when it could not be made. */
+    /** The archive's file name. The file is missing if it could not be built. */
     static final String ARCHIVE = "classes.jsa";
 
     private static final String JARS = "jars";
 
     /**
-     * Makes them in a new folder.
+     * Creates the jars and the archive in a new directory.
      *
-     * @param runtime of Java, the same as in the lab
-     * @param elements of the class path
+     * @param runtime the Java runtime that the lab machine uses
+     * @param elements the class path
      */
     static LabJars make(Path runtime, List<Path> elements, Path folder) throws IOException {
         Path jars = Files.createDirectories(folder.resolve(JARS));

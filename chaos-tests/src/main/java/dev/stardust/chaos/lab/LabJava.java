@@ -12,7 +12,10 @@ import java.util.List;
  * KVM and this host's files. Surefire uses it to test Stardust's VMM on hosts without usable KVM.
  */
 public final class LabJava {
-    /** What the lab's kernel needs; Debian's kernel for virtual machines has no 9p. */
+    /**
+     * The modules that the lab's kernel loads. It is Debian's full kernel, because the one for virtual machines has no
+     * 9p.
+     */
     private static final List<String> MODULES = List.of(
             "irqbypass",
             "kvm",
@@ -27,7 +30,7 @@ public final class LabJava {
 
     private LabJava() {}
 
-    /** Makes it; gives the program. */
+    /** Creates the directory and returns the path of its {@code bin/java}. */
     public static Path make(Path folder) throws IOException {
         LabLinux linux = LabLinux.withAllDrivers(LabCache.ofUser());
         Path home = Path.of(System.getProperty("java.home"));
@@ -37,7 +40,7 @@ public final class LabJava {
         Files.deleteIfExists(folder.resolve("kernel"));
         Files.createSymbolicLink(folder.resolve("kernel"), linux.bzImage());
         Files.writeString(folder.resolve("java"), home.resolve("bin").resolve("java") + "\n");
-        // By which Surefire tells its version.
+        // Surefire reads the Java version from this file.
         Files.write(folder.resolve("release"), Files.readAllBytes(home.resolve("release")));
         try (InputStream script = LabJava.class.getResourceAsStream("java.sh")) {
             Files.write(program, script.readAllBytes());
@@ -46,7 +49,7 @@ public final class LabJava {
         return program;
     }
 
-    /** Argument: the folder. Prints the program. */
+    /** Creates the directory given as the argument, and prints the path of its {@code bin/java}. */
     public static void main(String[] args) throws IOException {
         System.out.println(make(Path.of(args[0]).toAbsolutePath()));
     }

@@ -22,13 +22,13 @@ public record LabLinux(String version, Path bzImage, Path vmlinux, KernelModules
     private static final String BUSYBOX = "busybox-static";
     private static final int DEPMOD_TIMEOUT_S = 60;
 
-    /** Prepares them, or takes those that were prepared before. */
+    /** Downloads and unpacks the packages, unless they are cached. */
     public static LabLinux prepare(LabCache cache) throws IOException {
         DebianPackages debian = new DebianPackages();
         return prepare(cache, debian, debian.newestKernel());
     }
 
-    /** As {@link #prepare(LabCache)}, with Debian's kernel for all machines. */
+    /** Like {@link #prepare(LabCache)}, but with Debian's full kernel. */
     static LabLinux withAllDrivers(LabCache cache) throws IOException {
         DebianPackages debian = new DebianPackages();
         return prepare(cache, debian, debian.newestKernelWithAllDrivers());
@@ -39,7 +39,7 @@ public record LabLinux(String version, Path bzImage, Path vmlinux, KernelModules
         Path root = cache.get(entry(kernel, version), folder -> {
             debian.unpack(kernel, version, folder);
             Path modules = modules(folder);
-            // A package has no modules.dep: it is made where the package is installed.
+            // The package has no modules.dep, which is normally generated on installation.
             External.run(
                     DEPMOD_TIMEOUT_S,
                     List.of(

@@ -14,16 +14,16 @@ final class LabMachine {
     private static final String COMMAND_LINE =
             "console=ttyS0 quiet panic=-1 mitigations=off no_timer_check tsc=reliable lab.cases=";
 
-    /** Asks QEMU's monitor, which shares the standard input with the serial port, what the CPUs do. */
+    /** Monitor commands that dump the CPU state. QEMU's monitor shares standard input with the serial port. */
     static final String WHERE_IT_STANDS =
             "\u0001cinfo registers -a\ninfo lapic\ninfo pic\ninfo status\ninfo registers -a\n";
 
     private LabMachine() {}
 
     /**
-     * The command that runs these cases in a lab.
+     * The command that runs these cases in a lab machine.
      *
-     * @param cpus its number; several run at once, on threads of their own
+     * @param cpus the number of emulated CPUs, each of which runs on its own thread
      */
     static List<String> command(LabImages images, List<String> cases, int cpus) {
         return List.of(

@@ -28,10 +28,10 @@ public final class LabMain {
         CaseRunner runner = new CaseRunner(files, System.out);
         for (String name : Arrays.asList(args).subList(FILES, args.length)) {
             if (runner.run(LinuxCases.named(name))) {
-                break; // The next guests would stand still too: they get another lab.
+                break; // Later guests would get stuck too, so their cases are retried in a new lab machine.
             }
         }
-        // Threads of a case that hangs do not keep it.
+        // Exit even if threads of a hung case are still running.
         System.exit(0);
     }
 
@@ -54,8 +54,8 @@ public final class LabMain {
     }
 
     /**
-     * Makes a VM that stays as long as this JVM. Without one, KVM rewrites code of the lab's kernel whenever the first VM
-     * comes or the last goes, and the first local APIC of a guest is off or none is: see docs/internals/testing.md.
+     * Creates a VM that lives as long as this JVM. Without it, KVM patches the lab kernel's code whenever the first VM
+     * is created or the last is destroyed, and likewise for disabled local APICs. See docs/internals/testing.md.
      */
     private static void holdVm() {
         KvmVm vm = KvmSystem.shared().createVm();

@@ -7,7 +7,7 @@ import java.util.List;
 
 /** Builds the JVM arguments that start {@link LabMain}, in a lab machine or directly on a host. */
 final class LabProgram {
-    /** What starts fastest where code runs slowly: one compiler, one collector thread, no proof of our own code. */
+    /** Options for the fastest start on a slow CPU: one compiler, one collector thread and no bytecode verification. */
     private static final List<String> FLAGS = List.of(
             "-XX:TieredStopAtLevel=1",
             "-XX:+UseSerialGC",
@@ -18,8 +18,8 @@ final class LabProgram {
             "-Xshare:auto",
             "-Xms256m",
             "-Xmx512m",
-            "-Dstardust.election.ms=5000", // voters answer each other within seconds here
-            "-Dstardust.rest.ms=40"); // each wake-up takes the CPU from a guest, which QEMU lets pay for it dearly
+            "-Dstardust.election.ms=5000", // voters may take seconds to respond here
+            "-Dstardust.rest.ms=40"); // each wake-up preempts a guest, which is expensive under emulation
 
     private LabProgram() {}
 

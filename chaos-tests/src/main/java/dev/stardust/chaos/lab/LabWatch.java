@@ -8,10 +8,10 @@ import java.time.Duration;
  * serial port.
  */
 final class LabWatch implements ProcessCare {
-    /** The cases' program says that it lives every few seconds; a kernel comes up in some 5 s on a quiet host. */
+    /** The test runner prints a keep-alive every few seconds, and a kernel boots in about 5 s on an idle host. */
     private static final Duration SILENCE_LIMIT = Duration.ofSeconds(90);
 
-    /** The program says so more often, once its JVM has started. */
+    /** Longer than the keep-alive interval, which applies once the JVM has started. */
     private static final Duration SLEEP_LIMIT = Duration.ofSeconds(20);
 
     private static final Duration WAKE_AGAIN = Duration.ofSeconds(5);
@@ -23,11 +23,7 @@ final class LabWatch implements ProcessCare {
     private Duration wokenAfter = Duration.ZERO;
     private boolean hung;
 
-    /**
-     * Prepares.
-     *
-     * @param mayFail whether the lab's kernel may fail and say so
-     */
+    /** @param mayFail whether to treat a soft lockup or panic of the lab's kernel as a hang */
     LabWatch(LabConsole console, boolean mayFail) {
         this.console = console;
         this.mayFail = mayFail;
@@ -52,7 +48,8 @@ final class LabWatch implements ProcessCare {
             return "";
         }
         wokenAfter = took;
-        System.out.println("LabWatch: the lab machine has printed nothing for " + took.minus(heardAfter).toSeconds() + " s; sending a newline to wake it");
+        System.out.println("LabWatch: the lab machine has printed nothing for "
+                + took.minus(heardAfter).toSeconds() + " s; sending a newline to wake it");
         return "\n";
     }
 
@@ -61,7 +58,7 @@ final class LabWatch implements ProcessCare {
         return LabMachine.WHERE_IT_STANDS;
     }
 
-    /** What {@link #isHopeless} said last. */
+    /** The latest result of {@link #isHopeless}. */
     boolean hung() {
         return hung;
     }

@@ -11,63 +11,64 @@ public interface LinuxCase {
     /** Lower-case letters, digits and dashes. */
     String name();
 
-    /** vCPUs of its largest guest. */
+    /** The number of vCPUs of the case's largest guest. */
     default int vcpus() {
         return 1;
     }
 
     /**
-     * CPUs of the lab that it runs in. One is enough for most, and safe: an emulated machine with two now and then runs code
-     * that the other CPU has just changed (see docs/internals/testing.md). A case that needs more has a lab of its own.
+     * The number of CPUs of the lab machine. One is usually enough, and safer: with two, an emulated CPU occasionally
+     * runs code that the other has just modified (docs/internals/testing.md). A case that needs more runs in a separate
+     * lab machine.
      */
     default int labCpus() {
         return vcpus();
     }
 
     /**
-     * What the guest does after it said INNER UP: shell commands for busybox, with {@code load MODULE} for kernel modules
-     * of {@code LabInitramfs.GUEST_MODULES}. Afterwards the guest powers off.
+     * The busybox shell commands that the guest runs after it prints INNER UP, and before it powers off. {@code load
+     * MODULE} loads one of {@code LabInitramfs.GUEST_MODULES}.
      */
     default String guestCommands() {
         return "";
     }
 
-    /** After which it failed, whatever it does. */
+    /** The case's timeout. */
     default Duration limit() {
         return Duration.ofMinutes(6);
     }
 
-    /** Before the digest of {@code /data} on a root, in a case's note. */
+    /** The prefix of the note that holds the digest of {@code /data} on the root disk. */
     String DATA = "data ";
 
-    /** Whether a guest of this case has a root on a disk, which is looked at afterwards from outside. */
+    /** Whether a guest has a root disk, which the host checks afterwards. */
     default boolean hasRoot() {
         return false;
     }
 
-    /** Whether our agent boots its guest, from the same root and an initramfs of our own. */
+    /** Whether the guest agent boots the guest, from the same root disk and the agent's initramfs. */
     default boolean hasAgent() {
         return false;
     }
 
     /**
-     * Whether it uses parts of a node, or whole ones: networks, cluster, workers. Such cases run in a lab of their own,
-     * which has the whole class path.
+     * Whether the case uses node code (networks, cluster, workers). Such cases run in a separate lab machine with the
+     * full class path.
      */
     default boolean hasNodeParts() {
         return false;
     }
 
-    /** The boot loader of the CD that is made for this case; most have none. */
+    /** The boot loader of the CD to build for this case, if it needs one. */
     default Optional<CdLoader> cd() {
         return Optional.empty();
     }
 
-    /** Whether a BIOS starts its guests; the lab then has one. */
+    /** Whether the guests boot through a BIOS, which must then be copied into the lab machine. */
     default boolean needsBios() {
         return false;
     }
 
-    /** The host's side: starts guests and says by an exception what is not as it should be. */
+    /** Runs the host's side of the case: starts guests, and throws if a check fails. */
     void run(LabContext lab) throws Exception;
 }

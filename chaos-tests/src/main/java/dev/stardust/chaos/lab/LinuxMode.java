@@ -5,14 +5,14 @@ import java.util.Locale;
 
 /** Selects where tests run Linux guests: directly on this host, or in an emulated lab machine. */
 enum LinuxMode {
-    /** On this host where its KVM can run them, else in a lab. */
+    /** On this host if its KVM can run them, otherwise in a lab machine. */
     AUTO,
     HOST,
     LAB;
 
     private static final String VARIABLE = "STARDUST_LINUX";
 
-    /** What the launcher was told by {@code --linux}. */
+    /** The mode that the launcher's {@code --linux} option selected. */
     static LinuxMode asTold() {
         return of(System.getenv().getOrDefault(VARIABLE, "auto"));
     }

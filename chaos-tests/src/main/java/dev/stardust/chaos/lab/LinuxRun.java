@@ -20,10 +20,13 @@ import java.util.stream.Collectors;
  * each.
  */
 final class LinuxRun implements AutoCloseable {
-    /** For the lab itself. */
+    /** The time allowed for the lab machine's own start and shutdown. */
     private static final Duration LAB_LIMIT = Duration.ofMinutes(2);
 
-    /** For each case on a slow or busy machine; elsewhere most take 6 to 20 s. The slowest may take all that it is allowed. */
+    /**
+     * The time allowed per case on a slow or busy host; most take 6 to 20 s. The longest timeout of any case is added
+     * once.
+     */
     private static final Duration CASE_LIMIT = Duration.ofSeconds(40);
 
     private static final int COPY_TIMEOUT_S = 60;
@@ -32,26 +35,18 @@ final class LinuxRun implements AutoCloseable {
     private final Path folder;
     private final List<Path> more;
 
-    /** Takes the jars that labs share. */
+    /** Holds the jars that the lab machines share. */
     private final TempFolder shared;
 
-    /** Those made so far, by class path. */
+    /** The jars built so far, by class path. */
     private final Map<List<Path>, LabJars> jars = new HashMap<>();
 
-    /**
-     * Prepares.
-     *
-     * @param folder for images, which go, and console logs, which stay
-     */
+    /** @param folder receives temporary images and the console logs, which are kept */
     LinuxRun(LinuxMode mode, Path folder) throws IOException {
         this(mode, folder, List.of());
     }
 
-    /**
-     * Prepares for cases that need more.
-     *
-     * @param more files and folders that are put beside the cases' CDs
-     */
+    /** @param more files and directories to put next to the cases' CDs */
     LinuxRun(LinuxMode mode, Path folder, List<Path> more) throws IOException {
         this.more = List.copyOf(more);
         inLab = mode == LinuxMode.LAB || (mode == LinuxMode.AUTO && !HostKvm.runsLinux());
@@ -64,7 +59,10 @@ final class LinuxRun implements AutoCloseable {
         return inLab ? "a lab machine" : "this host";
     }
 
-    /** Runs cases, all in one lab and one JVM. Those that fail through the lab itself get one more, see docs/internals/testing.md. */
+    /**
+     * Runs the cases in one lab machine and one JVM. A case that fails because of the lab machine is retried once in a
+     * new one; see docs/internals/testing.md.
+     */
     List<Verdict> run(String name, List<LinuxCase> cases) throws IOException {
         return run(name, cases, false);
     }
@@ -85,7 +83,8 @@ final class LinuxRun implements AutoCloseable {
                         : inLab && (v.isStuck() || (severalCpus && v.isAstray())))
                 .toList();
         if (!ofLab.isEmpty()) {
-            ofLab.forEach(v -> System.out.println("LinuxRun: retrying " + v.name() + " in a new lab machine: " + v.detail()));
+            ofLab.forEach(
+                    v -> System.out.println("LinuxRun: retrying " + v.name() + " in a new lab machine: " + v.detail()));
             verdicts.removeAll(ofLab);
             List<LinuxCase> again =
                     ofLab.stream().map(v -> LinuxCases.named(v.name())).toList();
@@ -114,9 +113,10 @@ final class LinuxRun implements AutoCloseable {
     }
 
     /**
-     * Makes what the guests and their lab need, one run at a time since it fills a cache; gives the command to be run.
+     * Builds the images for the guests and the lab machine, and returns the command to run. Synchronized because it
+     * fills a cache.
      *
-     * @param result a disk that keeps what is written to it
+     * @param result a disk whose writes are kept
      */
     synchronized List<String> prepare(List<LinuxCase> cases, Path work, Path result) throws IOException {
         LabCache cache = LabCache.ofUser();
@@ -146,7 +146,7 @@ final class LinuxRun implements AutoCloseable {
                 : onHost(new GuestFiles(linux.bzImage(), linux.vmlinux(), initramfs, discs, result), cases);
     }
 
-    /** For a node to import: those of virtio alone, since all would take it minutes. */
+    /** Copies the modules for a node to import. Only virtio modules, because importing all would take minutes. */
     private static void copyModules(KernelModules modules, Path discs) throws IOException {
         Path to = Files.createDirectories(
                 discs.resolve("lib/modules").resolve(modules.folder().getFileName()));
@@ -183,7 +183,7 @@ final class LinuxRun implements AutoCloseable {
         return LAB_LIMIT.plus(CASE_LIMIT.multipliedBy(cases.size())).plus(slowest);
     }
 
-    /** Makes an empty disk where the root of a guest lies afterwards, which is kept if a guest has one. */
+    /** Creates the empty disk that receives a guest's root disk. It is kept only if a case has a root disk. */
     private Path result(List<LinuxCase> cases, Path work) throws IOException {
         boolean root = cases.stream().anyMatch(LinuxCase::hasRoot);
         Path result = root ? resultOfRoot() : work.resolve("none.result");
@@ -194,7 +194,7 @@ final class LinuxRun implements AutoCloseable {
         return result;
     }
 
-    /** The root of the case of the last run that had one, as its guest left it. */
+    /** The root disk as the guest of the latest such case left it. */
     Path resultOfRoot() {
         return folder.resolve("root.result");
     }
@@ -213,7 +213,7 @@ final class LinuxRun implements AutoCloseable {
         return command;
     }
 
-    /** Removes what labs shared. */
+    /** Deletes the shared jars. */
     @Override
     public void close() throws IOException {
         shared.close();

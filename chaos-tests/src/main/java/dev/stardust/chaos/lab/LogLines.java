@@ -11,7 +11,7 @@ import java.util.Optional;
 
 /** Reads complete lines from a guest's serial log. Every wait fails at the test case's timeout. */
 public final class LogLines {
-    /** Seldom: in a lab with one CPU each look takes it from the guest. */
+    /** Poll rarely, because in a single-CPU lab machine each poll takes time from the guest. */
     private static final int LOOK_MS = 200;
 
     private final Path file;
@@ -22,7 +22,7 @@ public final class LogLines {
         this.deadlineNs = deadlineNs;
     }
 
-    /** All so far; none while there is no log. */
+    /** All lines so far, or none if the log does not exist yet. */
     public List<String> lines() {
         try {
             String text = new String(Files.readAllBytes(file), StandardCharsets.ISO_8859_1);
@@ -38,7 +38,7 @@ public final class LogLines {
     }
 
     /**
-     * Waits until there is a line that begins so.
+     * Waits for a line that starts with the given text.
      *
      * @return the first such line
      */
@@ -53,7 +53,8 @@ public final class LogLines {
                 Thread.sleep(LOOK_MS);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
-                throw new CaseFailure("interrupted while waiting for a guest line that starts with '" + beginning + "'");
+                throw new CaseFailure(
+                        "interrupted while waiting for a guest line that starts with '" + beginning + "'");
             }
         }
         throw new CaseFailure("the case timed out waiting for a guest line that starts with '" + beginning + "'");

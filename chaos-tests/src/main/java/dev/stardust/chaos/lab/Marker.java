@@ -34,7 +34,7 @@ record Marker(String name, Kind kind, String detail) {
         }
     }
 
-    /** Of the detail every character, also those that Java takes for a line's end and a console does not. */
+    /** DOTALL lets the detail contain characters that Java, unlike a console, treats as line terminators. */
     private static final Pattern LINE =
             Pattern.compile("case ([a-z0-9-]+) (begin|ok|FAILED)(?: (.*))?", Pattern.DOTALL);
 
@@ -42,7 +42,7 @@ record Marker(String name, Kind kind, String detail) {
         detail = detail.replaceAll("\\s+", " ").strip();
     }
 
-    /** The marker in a line of the console, if it is one. */
+    /** Parses a console line. Returns empty if it is not a marker. */
     static Optional<Marker> parse(String line) {
         Matcher m = LINE.matcher(line.strip());
         return m.matches()
@@ -50,7 +50,7 @@ record Marker(String name, Kind kind, String detail) {
                 : Optional.empty();
     }
 
-    /** The line, without its end. */
+    /** The marker as a line, without a terminator. */
     String line() {
         return ("case " + name + " " + kind.word + " " + detail).strip();
     }

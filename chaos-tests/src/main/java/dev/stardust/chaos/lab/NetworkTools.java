@@ -15,7 +15,7 @@ final class NetworkTools {
 
     private NetworkTools() {}
 
-    /** Where each lies. */
+    /** The path of each program, by name. */
     static Map<String, Path> find() {
         Map<String, Path> found = new TreeMap<>();
         for (String name : NAMES) {
@@ -31,6 +31,8 @@ final class NetworkTools {
                 .findFirst()
                 .orElseThrow(() -> new ToolException(
                         ToolException.REFUSED,
-                        "the lab machine needs the program " + name + ". Install the packages iproute2, nftables, procps, dnsmasq-base and virtiofsd (on Debian" + " 12, qemu-system-common instead of virtiofsd)"));
+                        "the lab machine needs the program " + name
+                                + ". Install the packages iproute2, nftables, procps, dnsmasq-base and virtiofsd (on Debian"
+                                + " 12, qemu-system-common instead of virtiofsd)"));
     }
 }

@@ -28,10 +28,10 @@ public final class PowerCutLab implements AutoCloseable {
     private final Path log;
 
     /**
-     * Makes the disk, an empty ext4.
+     * Creates the disk with an empty ext4.
      *
-     * @param caseName a case that comes to no end
-     * @param folder takes images, which go, and the log of the last console, which stays
+     * @param caseName a case that runs forever
+     * @param folder receives temporary images and the latest console log, which is kept
      */
     public PowerCutLab(String caseName, Path folder) throws IOException {
         cases = List.of(LinuxCases.named(caseName));
@@ -46,11 +46,11 @@ public final class PowerCutLab implements AutoCloseable {
     }
 
     /**
-     * Runs the case and switches the lab off. A lab that hangs before is switched off too, and gets one more chance.
+     * Runs the case and cuts the power. A lab machine that hangs first is killed, and the case is retried once.
      *
-     * @param lines gets what the console says
-     * @param now whether to switch it off, asked again and again
-     * @throws ToolException if it ended before, with its console
+     * @param lines receives the console output
+     * @param now polled to decide when to cut the power
+     * @throws ToolException with the console output, if the lab machine stops before the cut
      */
     public void cut(Consumer<String> lines, BooleanSupplier now) throws IOException {
         try (TempFolder images = TempFolder.create(work.path(), "images-")) {
@@ -87,16 +87,18 @@ public final class PowerCutLab implements AutoCloseable {
         if (!cut[0] && !watch.hung()) {
             throw new ToolException(
                     ToolException.INTERNAL,
-                    "the lab machine stopped before the planned power cut: " + console.verdicts(end).get(0).describe());
+                    "the lab machine stopped before the planned power cut: "
+                            + console.verdicts(end).get(0).describe());
         }
         return cut[0];
     }
 
-    /** Copies what a folder of the disk holds, as the next mount would find it; the disk itself stays as the cut left it. */
+    /** Copies a directory from the disk as the next mount would see it. The disk itself is not modified. */
     public void copy(String folder, Path target) throws IOException {
         Path copy = work.path().resolve("copy.ext4");
         External.run(TIMEOUT_S, List.of("cp", "--sparse=always", disk.toString(), copy.toString()));
-        // 1 says that it mended something, as it should after a cut: it replays the journal.
+        // Exit code 1 means that e2fsck repaired something. That is expected after a power cut, because it replays the
+        // journal.
         External.run(
                 TIMEOUT_S, List.of("sh", "-c", "/usr/sbin/e2fsck -fy \"$1\" || [ $? -eq 1 ]", "sh", copy.toString()));
         External.run(TIMEOUT_S, List.of("/usr/sbin/debugfs", "-R", "rdump /" + folder + " " + target, copy.toString()));

@@ -46,9 +46,9 @@ final class RootImage {
     }
 
     /**
-     * Looks at the disk after the guest from outside: the file system must be sound without any repair.
+     * Checks on the host that the guest left a consistent file system that needs no repair.
      *
-     * @return the MD5 of a file in it, hex
+     * @return the MD5 of the given file in the image, in hex
      */
     static String checked(Path image, String file) {
         External.run(TOOL_TIMEOUT_S, List.of("/usr/sbin/e2fsck", "-f", "-n", image.toString()));

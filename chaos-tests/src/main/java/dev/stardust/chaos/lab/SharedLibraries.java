@@ -11,19 +11,19 @@ import java.util.regex.Pattern;
 
 /** Uses {@code ldd} to find the shared libraries that host programs need. */
 final class SharedLibraries {
-    /** A line of ldd: with the file that a name was found as, or the dynamic loader's path alone. */
+    /** A line of ldd's output: a library name with its path, or only the dynamic loader's path. */
     private static final Pattern LINE = Pattern.compile("(?m)^\\t(?:(\\S+) => )?(/\\S+) \\(0x[0-9a-f]+\\)$");
 
     private static final String LIBC = "libc.so.6";
 
-    /** What native libraries in jars may need besides; since glibc 2.34 most of it is empty. */
+    /** Parts of libc that native libraries in jars may need. Most are stubs since glibc 2.34. */
     private static final List<String> OF_LIBC = List.of("libdl.so.2", "libm.so.6", "libpthread.so.0", "librt.so.1");
 
     private static final int LDD_TIMEOUT_S = 60;
 
     private SharedLibraries() {}
 
-    /** The libraries by the name they are looked up with; those within {@code own} left out. */
+    /** Returns the libraries by soname, except those under {@code own}. */
     static Map<String, Path> of(List<Path> programs, Path own) {
         List<String> command = new ArrayList<>(List.of("ldd"));
         programs.forEach(p -> command.add(p.toString()));
@@ -36,7 +36,7 @@ final class SharedLibraries {
         return libraries;
     }
 
-    /** What ldd said. */
+    /** Parses ldd's output. */
     static Map<String, Path> parse(String ldd) {
         Map<String, Path> libraries = new TreeMap<>();
         Matcher m = LINE.matcher(ldd);

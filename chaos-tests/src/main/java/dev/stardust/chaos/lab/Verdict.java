@@ -19,17 +19,17 @@ public record Verdict(String name, boolean ok, String detail, List<String> conso
         console = List.copyOf(console);
     }
 
-    /** For the user: what failed and what was on the console. */
+    /** Describes the result, followed by the console output. */
     public String describe() {
         return "case " + name + (ok ? " ok " : " FAILED: ") + detail + "\n" + String.join("\n", console);
     }
 
-    /** Whether the case failed since its guest ran, but did no more than that. */
+    /** Whether the case failed because its guest was still running but made no progress. */
     boolean isStuck() {
         return !ok && STUCK.matcher(detail).find();
     }
 
-    /** Whether the case failed since its guest came to where it has no code. */
+    /** Whether the case failed because its guest triple-faulted or caused a KVM internal error. */
     boolean isAstray() {
         return !ok && ASTRAY.matcher(detail).find();
     }

@@ -32,8 +32,8 @@ public final class ContainerArchive {
     private ContainerArchive() {}
 
     /**
-     * Writes one whose containers are to run what the part {@code config} of its configuration says; it is called as the file is,
-     * without what follows the dot.
+     * Writes an image with the given JSON as the {@code config} section of its configuration. The image is named after
+     * the file, without the extension.
      */
     public static Path write(Path file, String config) throws IOException {
         return write(file, config, tar -> {});

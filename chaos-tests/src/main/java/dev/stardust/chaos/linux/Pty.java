@@ -32,11 +32,11 @@ public final class Pty implements AutoCloseable {
     /**
      * Starts a command.
      *
-     * @param environment what it has besides this process's
+     * @param environment additional environment variables
      */
     public static Pty start(List<String> command, Map<String, String> environment) throws IOException {
         String line = command.stream().map(Pty::quoted).collect(Collectors.joining(" "));
-        // By exec, so that the command is the terminal's own and gets its signals.
+        // With exec, the command owns the terminal and receives its signals.
         ProcessBuilder builder = new ProcessBuilder(
                         "env",
                         "--default-signal=INT",
@@ -63,18 +63,20 @@ public final class Pty implements AutoCloseable {
         try (InputStream in = process.getInputStream()) {
             for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
                 synchronized (shown) {
-                    // Byte by byte: a character may come in two parts.
+                    // Decode one character per byte, because a UTF-8 sequence may span two reads.
                     shown.append(new String(buffer, 0, n, StandardCharsets.ISO_8859_1));
                 }
             }
         } catch (IOException e) {
             synchronized (shown) {
-                shown.append("[cannot read the terminal: ").append(e.getMessage()).append(']');
+                shown.append("[cannot read the terminal: ")
+                        .append(e.getMessage())
+                        .append(']');
             }
         }
     }
 
-    /** Types that. */
+    /** Sends keystrokes. */
     public void send(String keys) throws IOException {
         OutputStream out = process.getOutputStream();
         out.write(keys.getBytes(StandardCharsets.UTF_8));
@@ -82,10 +84,10 @@ public final class Pty implements AutoCloseable {
     }
 
     /**
-     * Waits until the terminal shows a text behind what was expected before.
+     * Waits until the terminal shows the text after the previous match.
      *
-     * @return all between
-     * @throws AssertionError with all that was shown, when it does not within {@code limit}
+     * @return the output between the two matches
+     * @throws AssertionError with the complete output, if the text does not appear within {@code limit}
      */
     public String expect(String text, Duration limit) throws InterruptedException {
         long end = System.nanoTime() + limit.toNanos();
@@ -100,20 +102,21 @@ public final class Pty implements AutoCloseable {
                 }
             }
             if (over || System.nanoTime() > end) {
-                throw new AssertionError("the terminal did not show '" + text + "'" + (over ? " before the command exited" : " within " + limit) + "; its output was: " + shown());
+                throw new AssertionError("the terminal did not show '" + text + "'"
+                        + (over ? " before the command exited" : " within " + limit) + "; its output was: " + shown());
             }
             Thread.sleep(LOOK_MS);
         }
     }
 
-    /** All that was shown so far, a character for a byte. */
+    /** The complete output so far, with one character per byte. */
     public String shown() {
         synchronized (shown) {
             return shown.toString();
         }
     }
 
-    /** Waits for the command's end; its exit code, 128 and the signal when one ended it. */
+    /** Waits for the command to exit and returns its exit code, or 128 plus the signal number if it was killed. */
     public int await(Duration limit) throws InterruptedException {
         if (!process.waitFor(limit.toMillis(), TimeUnit.MILLISECONDS)) {
             throw new AssertionError("the command did not exit within " + limit + ": " + shown());

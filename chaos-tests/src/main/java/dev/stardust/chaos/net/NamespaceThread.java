@@ -12,7 +12,7 @@ public final class NamespaceThread {
 
     private NamespaceThread() {}
 
-    /** Does some work on a thread of its own that is in there. */
+    /** Runs the work on a new thread in the namespace. */
     public static <T> FutureTask<T> start(Network.Namespace namespace, Callable<T> work) {
         FutureTask<T> task = new FutureTask<>(() -> {
             enter("/run/netns/" + namespace.name());
@@ -27,7 +27,7 @@ public final class NamespaceThread {
     private static void enter(String file) {
         int fd = Libc.open(file, OpenFlags.READ_ONLY);
         try {
-            // Seven arguments: jnr-ffi spoils the last of exactly six.
+            // Pass seven arguments, because jnr-ffi corrupts the last of exactly six.
             Libc.check(Libc.C.syscall(SYS_SETNS, fd, CLONE_NEWNET, 0, 0, 0, 0), "setns");
         } finally {
             Libc.C.close(fd);

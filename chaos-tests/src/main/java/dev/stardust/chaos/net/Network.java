@@ -36,7 +36,10 @@ public final class Network implements AutoCloseable {
      * @param veth the end of the host's veth pair that is attached to the bridge
      */
     public record Namespace(String name, String address, String veth) {
-        /** A command that runs in here; as {@code nsenter} becomes it, it keeps its process id. */
+        /**
+         * Wraps a command to run in this namespace. {@code nsenter} execs the command, so the process id stays the
+         * same.
+         */
         public List<String> wrap(List<String> command) {
             List<String> all = new ArrayList<>(List.of("nsenter", "--net=/run/netns/" + name, "--"));
             all.addAll(command);
@@ -65,17 +68,20 @@ public final class Network implements AutoCloseable {
     }
 
     /**
-     * Makes the bridge. On failure nothing is left.
+     * Creates the bridge, and cleans up on failure.
      *
-     * @param prefix begins the names of all that is made, at most 10 characters, no other network's
-     * @param subnet the first three numbers of the addresses, like {@code 10.213.0.}
+     * @param prefix a unique prefix of at most 10 characters for all interface and namespace names
+     * @param subnet the first three octets of the addresses, such as {@code 10.213.0.}
      */
     public static Network create(String prefix, String subnet) {
         Network network = new Network(prefix, subnet);
         if (Files.exists(Path.of("/sys/class/net/" + network.bridge))) {
             throw new ToolException(
                     ToolException.CONFLICT,
-                    "the bridge " + network.bridge + " already exists: another run is in progress, or an earlier one was killed. If none is in" + " progress, clean up with: for n in $(ip netns list | grep -o '^" + prefix + "-[a-z0-9-]*'); do ip netns del $n; done; ip link del " + network.bridge);
+                    "the bridge " + network.bridge
+                            + " already exists: another run is in progress, or an earlier one was killed. If none is in"
+                            + " progress, clean up with: for n in $(ip netns list | grep -o '^" + prefix
+                            + "-[a-z0-9-]*'); do ip netns del $n; done; ip link del " + network.bridge);
         }
         try {
             ip("link", "add", network.bridge, "type", "bridge");
@@ -116,7 +122,7 @@ public final class Network implements AutoCloseable {
     @Override
     public void close() {
         for (Namespace n : namespaces) {
-            // The pair goes with either end; a namespace lives on while a process is in it, its pair must not.
+            // Delete the veth pair explicitly, because a namespace survives while a process is still in it.
             if (Files.exists(Path.of("/sys/class/net/" + n.veth()))) {
                 ip("link", "del", n.veth());
             }

@@ -19,7 +19,7 @@ public final class GuestRunner {
 
     private GuestRunner() {}
 
-    /** What its KVM is good for; asked once. */
+    /** What this host's KVM supports. The probe runs once. */
     public static synchronized KvmSupport kvm() {
         if (kvm == null) {
             String allowed = System.getenv().getOrDefault("STARDUST_HYPERVISOR", Hypervisor.AUTO.label());
@@ -41,17 +41,17 @@ public final class GuestRunner {
         }
     }
 
-    /** For people: what figures of guests were taken on. */
+    /** Names the hypervisor, for reports. */
     static String text() {
         return kvm().usable() ? "KVM" : "QEMU with software emulation";
     }
 
     /**
-     * For what measures KVM itself.
+     * Fails unless KVM can run guests.
      *
-     * @param what is to be measured
-     * @param instead what can be done without KVM, or nothing
-     * @throws ToolException REFUSED where KVM runs no guests
+     * @param what names the measurement in the error message
+     * @param instead advice to append to the message, or empty
+     * @throws ToolException with exit code REFUSED
      */
     public static void requireKvm(String what, String instead) {
         if (!kvm().usable()) {

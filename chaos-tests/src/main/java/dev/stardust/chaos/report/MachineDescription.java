@@ -10,7 +10,7 @@ import java.util.List;
 public final class MachineDescription {
     private MachineDescription() {}
 
-    /** Processor, memory, system, Java and load right now, as one paragraph. */
+    /** Describes the CPU, memory, operating system, Java version and current load in one paragraph. */
     public static String text() {
         return "Machine: " + value("/proc/cpuinfo", "model name", ":") + ", "
                 + Runtime.getRuntime().availableProcessors() + " CPUs, "

@@ -15,10 +15,10 @@ public final class Report {
     private final StringBuilder text = new StringBuilder();
 
     /**
-     * An empty report.
+     * Creates an empty report.
      *
-     * @param name of the file, without its ending
-     * @param command what makes this report, for those who want to repeat it
+     * @param name the file name without its extension
+     * @param command the command that reproduces the report
      */
     public Report(String name, String title, String command, PrintStream out) {
         this.name = name;
@@ -44,7 +44,7 @@ public final class Report {
         return text.toString();
     }
 
-    /** Writes the file below {@code home}; gives its path. */
+    /** Writes the file under {@code home} and returns its path. */
     public Path write(Path home) {
         Path file = home.resolve("target/reports/" + name + ".md");
         try {
@@ -57,7 +57,7 @@ public final class Report {
         return file;
     }
 
-    /** The project's folder, as the launcher tells it. */
+    /** The project's directory, as passed by the launcher. */
     public static Path home() {
         return Path.of(System.getProperty("stardust.home", "."));
     }

@@ -32,7 +32,7 @@ public final class TestRun {
     private final List<String> skipped = new ArrayList<>();
     private final List<String> failed = new ArrayList<>();
 
-    /** Those that failed at first, and not when they were run again. */
+    /** Tests that failed at first and passed on retry. */
     private final List<String> again = new ArrayList<>();
 
     private int passed;
@@ -40,7 +40,7 @@ public final class TestRun {
 
     private TestRun() {}
 
-    /** Reads what is below the modules of a project. */
+    /** Reads the reports of all modules of a project. */
     static TestRun read(Path project, List<String> inLabs) throws IOException {
         TestRun run = new TestRun();
         for (Path report : found(project, "target/surefire-reports", "TEST-.*\\.xml")) {
@@ -108,7 +108,7 @@ public final class TestRun {
         }
     }
 
-    /** Without what differs from run to run: arguments and their numbers. */
+    /** The test's name without arguments and invocation numbers, which vary between runs. */
     private String name(String type, String method) {
         classes.add(type.replaceFirst("\\$.*", ""));
         return type.replaceFirst("^dev\\.stardust\\.", "") + " " + method.replaceFirst("[({\\[].*", "");
@@ -119,7 +119,7 @@ public final class TestRun {
         return text.length() > MOST_OF_A_MESSAGE ? text.substring(0, MOST_OF_A_MESSAGE) + "..." : text;
     }
 
-    /** One test that was run or left out; {@code bad} says how it failed, null when it did not. */
+    /** Counts one test. {@code bad} is its failure message, or null, and {@code left} is true if it was skipped. */
     private void count(String place, String bad, boolean left) {
         if (left) {
             skipped.add(current);
@@ -152,7 +152,7 @@ public final class TestRun {
         return missing;
     }
 
-    /** Whether the whole class is left to {@code stardust soak tests}. */
+    /** Whether the whole class runs only in {@code stardust soak tests}. */
     private static boolean isSoak(Path module, String type) {
         Path source = module.resolve("src/test/java/" + type.replace('.', '/') + ".java");
         try {
@@ -172,7 +172,7 @@ public final class TestRun {
         failed.forEach(test -> out.println("stardust: failed: " + test));
     }
 
-    /** Tells what became of it; 0 if all that was to run did, and well. */
+    /** Prints the summary. Returns 0 if all expected tests ran and passed. */
     static int judge(Path project, List<String> inLabs, boolean whole, PrintStream out) throws IOException {
         TestRun run = read(project, inLabs);
         run.tell(out);
@@ -191,7 +191,10 @@ public final class TestRun {
         return run.failed.isEmpty() && missing.isEmpty() && run.skipped.isEmpty() && run.passed > 0 ? 0 : 1;
     }
 
-    /** Arguments: the project's folder, the folders of reports whose tests ran in labs, and a word if only a part of all tests was meant to run. */
+    /**
+     * Arguments: the project's directory, the comma-separated report directories of tests that ran in lab machines, and
+     * any third argument if only some tests were selected.
+     */
     public static void main(String[] args) throws IOException {
         System.exit(judge(Path.of(args[0]), List.of(args[1].split(",")), args.length < 3, System.out));
     }

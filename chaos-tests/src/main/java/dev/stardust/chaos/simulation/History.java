@@ -26,12 +26,12 @@ public record History(long seed, long steps, int failovers, int departures, int 
     private static final long STORM_NS = 150_000 * World.MS;
     private static final long CALM_NS = 90_000 * World.MS;
 
-    /** A pass of copies that has failed is tried again after a minute. */
+    /** A failed replication pass is retried after a minute. */
     private static final long RING_CALM_NS = 150_000 * World.MS;
 
     private static final int VMS = 6;
 
-    /** Runs it. */
+    /** Runs the simulation. */
     public static History of(long seed, Bug bug) {
         World ofVms = world(seed, bug);
         World ofChunks = world(~seed, bug);
@@ -66,7 +66,7 @@ public record History(long seed, long steps, int failovers, int departures, int 
         return world;
     }
 
-    /** Gives how many steps it took. */
+    /** Runs the period of faults and returns the number of steps. */
     private static long storm(World world) {
         world.storm(true);
         for (long at = 10_000 * World.MS; at < STORM_NS; at += world.random.nextLong(25_000) * World.MS) {

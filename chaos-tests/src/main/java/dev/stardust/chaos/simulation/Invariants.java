@@ -84,7 +84,7 @@ final class Invariants {
         acknowledged.merge(vm, count, Math::max);
     }
 
-    /** How far a VM that starts has counted, by the copy of its volume. */
+    /** The counter value at which a starting VM continues, according to its volume's replica. */
     long recovered(String vm, Picture picture) {
         ReplicaEntry copy = picture.all(Kind.REPLICAS).get(vm);
         require(
@@ -98,7 +98,7 @@ final class Invariants {
         return Math.max(count, latest == null ? 0 : part(latest, 2));
     }
 
-    /** Of a cluster that has been well for a while. */
+    /** Checks the invariants that hold once the cluster has been healthy for a while. */
     void atRest() {
         Picture picture = world.picture();
         picture.placements()
@@ -108,6 +108,8 @@ final class Invariants {
                                         && host.runsGuests()
                                         && host.guests.containsKey(vm)),
                         () -> vm + " does not run on its assigned host, although all faults have ended"));
-        require(picture.all(Kind.LEFT_BEHIND).isEmpty(), () -> "hosts still have leftovers of VMs that moved to other hosts");
+        require(
+                picture.all(Kind.LEFT_BEHIND).isEmpty(),
+                () -> "hosts still have leftovers of VMs that moved to other hosts");
     }
 }

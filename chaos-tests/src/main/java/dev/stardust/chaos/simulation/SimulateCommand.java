@@ -17,16 +17,19 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust simulate --first 42 --seeds 1",
-        description =
-                "Simulate leases, fencing, failover and replication under random faults, and check safety" + " invariants. Then verify that the simulation detects deliberately injected bugs.")
+        description = "Simulate leases, fencing, failover and replication under random faults, and check safety"
+                + " invariants. Then verify that the simulation detects deliberately injected bugs.")
 public final class SimulateCommand implements Callable<Integer> {
-    @Option(names = "--seeds", paramLabel = "N", description = "Run N simulations, with consecutive seeds (default: 1000).")
+    @Option(
+            names = "--seeds",
+            paramLabel = "N",
+            description = "Run N simulations, with consecutive seeds (default: 1000).")
     private int seeds = 1_000;
 
     @Option(names = "--first", paramLabel = "SEED", description = "Start with this seed (default: 1).")
     private long first = 1;
 
-    /** The first history of the first thousand in which that bug shows. */
+    /** The first run, among seeds 1 to 1000, that detects the bug. */
     public static Optional<History> finds(Bug bug) {
         return LongStream.rangeClosed(1, 1_000)
                 .mapToObj(seed -> History.of(seed, bug))
@@ -49,7 +52,8 @@ public final class SimulateCommand implements Callable<Integer> {
         broken.forEach(history -> System.out.println("seed " + history.seed() + ": " + history.breach()));
         System.out.printf(
                 Locale.ROOT,
-                "%,d simulations, %,d steps, %,d failovers, %,d hosts removed, %,d chunks copied in %d s:" + " %d violated an invariant%n",
+                "%,d simulations, %,d steps, %,d failovers, %,d hosts removed, %,d chunks copied in %d s:"
+                        + " %d violated an invariant%n",
                 seeds,
                 all.stream().mapToLong(History::steps).sum(),
                 all.stream().mapToLong(History::failovers).sum(),
@@ -61,7 +65,9 @@ public final class SimulateCommand implements Callable<Integer> {
         for (Bug bug : EnumSet.complementOf(EnumSet.of(Bug.NONE))) {
             Optional<History> shown = finds(bug);
             found &= shown.isPresent();
-            System.out.println("injected bug " + bug + ": " + shown.map(history -> "detected with seed " + history.seed() + ", " + history.breach()).orElse("NOT FOUND"));
+            System.out.println("injected bug " + bug + ": "
+                    + shown.map(history -> "detected with seed " + history.seed() + ", " + history.breach())
+                            .orElse("NOT FOUND"));
         }
         return broken.isEmpty() && found ? 0 : ToolException.INTERNAL;
     }

@@ -44,20 +44,20 @@ final class SimulatedHost {
 
     final String id;
 
-    /** Its guests by their names. They share one worker, and so one timer. */
+    /** The guests by name. They share one worker, and therefore one fencing timer. */
     final Map<String, Guest> guests = new TreeMap<>();
 
-    /** Batches of writes that are on its disk, and those that it only has in memory. */
+    /** Write batches that are on the host's disk, and batches that are only in its memory. */
     final Set<String> synced = new HashSet<>();
 
     private final Set<String> unsynced = new HashSet<>();
     private final World world;
     private final double clockRate;
 
-    /** What its records say: the epoch of each VM. */
+    /** The epoch of each VM in the host's local records. */
     private final Map<String, Long> records = new TreeMap<>();
 
-    /** Until when it waits for what it has asked, by a name for that. */
+    /** The deadline of each pending request, by name. */
     private final Map<String, Long> waits = new HashMap<>();
 
     private final List<Runnable> missed = new ArrayList<>();
@@ -107,7 +107,7 @@ final class SimulatedHost {
         return nodeRuns && !cutOff && !deaf;
     }
 
-    /** Whether its guests run at this moment: the kernel's timer needs nobody. */
+    /** Whether the guests are running now. The kernel's fencing timer fires even if the node is dead. */
     boolean runsGuests() {
         if (timerNs != DeadManTimer.NEVER && clockNs() >= timerNs) {
             guests.clear();
@@ -115,7 +115,7 @@ final class SimulatedHost {
         return !guests.isEmpty();
     }
 
-    /** What a node that has ended never hears, and a frozen one late. */
+    /** Wraps a callback so that it is dropped if the node has exited since, and delayed while the node is frozen. */
     <T> Consumer<T> inThisLife(Consumer<T> hearing) {
         int asked = life;
         return answer -> {
@@ -131,7 +131,7 @@ final class SimulatedHost {
         term = OptionalLong.of(newTerm);
     }
 
-    /** A node that was started anew has none. */
+    /** A restarted node has no term. */
     boolean hasTerm() {
         return term.isPresent();
     }
@@ -159,7 +159,7 @@ final class SimulatedHost {
         unsynced.clear();
     }
 
-    /** It never comes back. */
+    /** Shuts the host down permanently. */
     void endForGood() {
         losePower();
         gone = true;
@@ -169,17 +169,17 @@ final class SimulatedHost {
         return gone;
     }
 
-    /** Changes whenever its node ends. */
+    /** A generation number that changes whenever the node exits. */
     int life() {
         return life;
     }
 
-    /** Whether its node runs, and has entered the cluster. */
+    /** Whether the node is running and has joined the cluster. */
     boolean works() {
         return nodeRuns && !frozen && lease != null;
     }
 
-    /** The registry as it has seen it last. */
+    /** The host's latest view of the cluster state. */
     RegistryState seen() {
         return seen;
     }
@@ -188,7 +188,7 @@ final class SimulatedHost {
         return picture;
     }
 
-    /** What the registry knows of it. */
+    /** The operation that registers this host in the cluster state. */
     Op entry() {
         return Kind.HOSTS.put(
                 id,
@@ -204,7 +204,7 @@ final class SimulatedHost {
                         HostEntry.LEVEL));
     }
 
-    /** All is well again; a node that has ended is started. */
+    /** Removes all faults, and restarts the node if it has exited. */
     void heal() {
         if (gone) {
             return;
@@ -222,7 +222,7 @@ final class SimulatedHost {
         }
     }
 
-    /** Whether it may ask that now. */
+    /** Marks a request as pending. Returns false if the same request is already pending. */
     private boolean begins(String what) {
         if (waits.getOrDefault(what, 0L) > world.nowNs()) {
             return false;
@@ -303,7 +303,8 @@ final class SimulatedHost {
         }
         if (term.isPresent() && picture.living().size() < picture.hosts().size()) {
             Change<?> change = FailoverPlan.change(picture, FailoverPlan.of(picture, Instant.EPOCH), term.getAsLong());
-            // One at a time, as the scheduler's queue has it: each sees the room that the last one took.
+            // One at a time, as in the scheduler's queue, so that each failover sees the capacity that the previous one
+            // used.
             if (!change.then().isEmpty() && begins("failover")) {
                 world.ask(
                         this,
@@ -372,7 +373,10 @@ final class SimulatedHost {
         });
     }
 
-    /** Its worker is armed, then the registry asked; one that has died in between starts nothing. */
+    /**
+     * Arms the worker's timer, then asks the leader for permission. If the timer fires in between, the VM does not
+     * start.
+     */
     private void start(String vm, long epoch) {
         if (!leased || !fence.allows(clockNs()) || !begins("start " + vm)) {
             return;
@@ -393,7 +397,7 @@ final class SimulatedHost {
         }
     }
 
-    /** A batch goes to this host's disk and another's, and then its name to the registry. */
+    /** Writes a batch to this host's disk and to another host's, then records its name in the cluster state. */
     private void write(String vm) {
         Guest guest = guests.get(vm);
         SimulatedHost other = world.hosts.get(world.random.nextInt(world.hosts.size()));
@@ -420,7 +424,7 @@ final class SimulatedHost {
                 });
     }
 
-    /** Whether that batch can be read from it, now or when it is back. */
+    /** Whether the batch can be read from this host, now or after it recovers. */
     boolean has(String batch) {
         return synced.contains(batch) || (powered && unsynced.contains(batch));
     }

@@ -31,20 +31,19 @@ final class SimulatedRing {
     private final World world;
     private final RingMembership membership;
 
-    /** Also those that are gone. */
+    /** Includes hosts that are gone. */
     private final Map<String, SimulatedStore> stores = new TreeMap<>();
 
-    /** By their JSON: one takes longer to make than a hundred steps. */
+    /** Cached by JSON, because building a ring takes longer than a hundred steps. */
     private final Map<String, HashRing> rings = new HashMap<>();
 
-    /** Of each chunk whose import was acknowledged; all are needed. */
+    /** The shard of each chunk whose import was acknowledged. None of these chunks is garbage. */
     private final List<Integer> shards = new ArrayList<>();
 
     private boolean lacksCopies;
     private int copied;
     private int departures;
 
-    /** Of the hosts of that world. */
     SimulatedRing(World world) {
         this.world = world;
         membership = new RingMembership(world);
@@ -90,7 +89,7 @@ final class SimulatedRing {
         copied += to.chunks.cardinality() - before;
     }
 
-    /** Imports a few chunks: each goes to the first hosts of its shard's order that take it. */
+    /** Imports a few chunks. Each goes to the first hosts in its shard's order that accept it. */
     void importChunks() {
         SimulatedStore importer = any();
         HashRing ring = importer.ring();
@@ -108,7 +107,7 @@ final class SimulatedRing {
         }
     }
 
-    /** Something that changes which hosts there are, if it may happen now. */
+    /** Makes a random membership change, if it is allowed now. */
     void change() {
         boolean spare = world.hosts.size() > Fence.LEAST_VOTERS;
         switch (world.random.nextInt(4)) {
@@ -146,11 +145,14 @@ final class SimulatedRing {
         }
     }
 
-    /** {@code node rm} of each host that is away, whose disk may be sound: whether that is safe is the product's to say. */
+    /**
+     * Simulates {@code node rm} of an unreachable host, whose disk may be intact. The real code decides whether that is
+     * safe.
+     */
     private void removeUnforced() {
         for (SimulatedHost host : List.copyOf(world.hosts)) {
             Picture picture = world.picture();
-            // Of a disk that was lost seconds ago it cannot know.
+            // The cluster cannot know about a disk that was lost seconds ago.
             boolean unnoticed = world.hosts.stream()
                     .anyMatch(any -> any.isGone() && picture.living().contains(any.id));
             if (!unnoticed
@@ -163,7 +165,7 @@ final class SimulatedRing {
         }
     }
 
-    /** {@code node rm --force} of a host whose disk is lost, once its lease is over. */
+    /** Simulates {@code node rm --force} of hosts that lost their disks, once their leases have expired. */
     void removeLost() {
         world.hosts.stream()
                 .filter(host -> host.isGone() && !world.picture().living().contains(host.id))
@@ -177,7 +179,7 @@ final class SimulatedRing {
         left(stores.get(host.id));
     }
 
-    /** A host is out of the ring, and is forgotten with all that it has. */
+    /** Forgets a host that has left the ring, and destroys its data. */
     void left(SimulatedStore store) {
         departures++;
         world.apply(new Txn(world.id(), List.of(), Departures.forgetting(world.picture(), store.host.id)));
@@ -191,7 +193,7 @@ final class SimulatedRing {
         requireNoneLost();
     }
 
-    /** As {@code cluster status} tells it, of hosts that all live. */
+    /** Whether all hosts are alive and {@code cluster status} would report full replication. */
     private boolean areCopiesInPlace() {
         Picture picture = world.picture();
         CopyEntry due = CopyEntry.due(ringOf(world.now()).snapshot(), picture);
@@ -203,16 +205,17 @@ final class SimulatedRing {
                                 .isPresent());
     }
 
-    /** After each step that has deleted anything. */
+    /** Call after every step that deletes chunks. */
     void requireNoneLost() {
         requireCopies(1, " is lost");
     }
 
-    /** Of a cluster that has been well for a while. */
+    /** Checks the invariants that hold once the cluster has been healthy for a while. */
     void atRest() {
         world.invariants.require(
                 areCopiesInPlace(),
-                () -> "chunk replication is incomplete, although all faults have ended: " + new TreeMap<>(world.picture().all(Kind.COPIES)));
+                () -> "chunk replication is incomplete, although all faults have ended: "
+                        + new TreeMap<>(world.picture().all(Kind.COPIES)));
         requireCopies(COPIES, " lacks a replica, although replication is reported as complete");
     }
 

@@ -33,7 +33,7 @@ final class SimulatedStore {
 
     final SimulatedHost host;
 
-    /** On its disk. */
+    /** The chunks on the host's disk. */
     final BitSet chunks = new BitSet();
 
     private final World world;
@@ -52,12 +52,12 @@ final class SimulatedStore {
         world.every(LOOK_NS + world.random.nextLong(World.MS), this::look);
     }
 
-    /** The newest that it knows. */
+    /** The latest ring that this host knows. */
     HashRing ring() {
         return ring;
     }
 
-    /** Whether it takes chunks from a host that goes by that ring. */
+    /** Whether this host accepts chunks from a host that uses the given ring. */
     boolean takes(HashRing theirs) {
         return host.works() && host.isHeard() && host.hears() && ring.epoch() == theirs.epoch();
     }
@@ -112,7 +112,7 @@ final class SimulatedStore {
         }
     }
 
-    /** A {@link CopyPass}; tells whether all hosts have taken theirs. */
+    /** Simulates a {@link CopyPass}, and reports whether all hosts accepted their chunks. */
     private void pass(HashRing by, Set<String> living, Consumer<Boolean> ended) {
         NavigableMap<String, BitSet> due = new TreeMap<>();
         chunks.stream()
@@ -123,7 +123,7 @@ final class SimulatedStore {
         offer(by, due, 1, true, ended);
     }
 
-    /** To one host after the other. */
+    /** Offers the chunks to one host at a time. */
     private void offer(
             HashRing by, NavigableMap<String, BitSet> due, int tried, boolean whole, Consumer<Boolean> ended) {
         if (due.isEmpty()) {
@@ -147,7 +147,9 @@ final class SimulatedStore {
         world.after((tried == 1 ? 0 : LOOK_NS / 2) + world.delayNs(), () -> arrives.accept(all.store(due.firstKey())));
     }
 
-    /** {@code node leave}: it hands its chunks over before and after it is out of the ring, and then its disk is gone. */
+    /**
+     * Simulates {@code node leave}: hands the chunks over before and after leaving the ring, then discards the disk.
+     */
     void leave() {
         if (!host.works() || life != host.life() || leaves) {
             return;
@@ -188,7 +190,7 @@ final class SimulatedStore {
         });
     }
 
-    /** Without an answer in time it stays. */
+    /** Asks the leader. If the request times out, the host stays in the cluster. */
     private <T> void ask(Supplier<T> there, Consumer<T> answered) {
         AtomicBoolean over = new AtomicBoolean();
         Consumer<Optional<T>> first = host.inThisLife(answer -> {

@@ -64,7 +64,7 @@ final class World implements Registry {
         return catalog.now();
     }
 
-    /** While it is stormy messages are late by seconds now and then, and get lost. */
+    /** While this is on, some messages are delayed by seconds or lost. */
     void storm(boolean on) {
         stormy = on;
     }
@@ -80,7 +80,7 @@ final class World implements Registry {
         });
     }
 
-    /** Lets so much time pass; gives how many steps that were. */
+    /** Advances the clock and returns the number of steps that ran. */
     long run(long ns) {
         long endNs = nowNs + ns;
         long steps = 0;
@@ -102,7 +102,7 @@ final class World implements Registry {
                 > Fence.LEAST_VOTERS / 2;
     }
 
-    /** A leader that is not heard goes on to think that it is one, in its old term. */
+    /** Elects a new leader if needed. An isolated leader still believes that it leads, in its old term. */
     void elect() {
         if ((leader == null || !leader.isHeard() || !leader.hasTerm()) && hasMajority()) {
             List<SimulatedHost> voters = hosts.stream()
@@ -126,7 +126,7 @@ final class World implements Registry {
         return stormy && random.nextInt(40) == 0;
     }
 
-    /** Has something done at the leader, late or never; its answer comes back likewise. */
+    /** Sends a request to the leader. Both the request and the response may be delayed or lost. */
     <T> void ask(SimulatedHost from, Supplier<T> there, Consumer<T> answered) {
         if (!isReachedBy(from) || isLost()) {
             return;

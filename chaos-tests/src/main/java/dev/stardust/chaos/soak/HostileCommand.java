@@ -38,7 +38,10 @@ final class HostileCommand implements Callable<Integer> {
             description = "Send N register accesses and descriptor chains to each device (default: 1000000).")
     private long steps;
 
-    @Option(names = "--seed", paramLabel = "SEED", description = "Reuse the seed of an earlier run to repeat its requests (default: random).")
+    @Option(
+            names = "--seed",
+            paramLabel = "SEED",
+            description = "Reuse the seed of an earlier run to repeat its requests (default: random).")
     private Long seed;
 
     @Spec
@@ -58,7 +61,13 @@ final class HostileCommand implements Callable<Integer> {
                 "./stardust soak hostile --steps " + steps + " --seed " + used,
                 System.out);
         report.add(machine);
-        report.add("A fuzzing driver exercises each device. It accesses registers and configuration at any" + " offset and width, and sets random status values and features. On all queues it submits" + " descriptor chains that loop, point anywhere, are huge, or are modified by another thread" + " while the device processes them. The device is paused and restored in between. Guest RAM" + " starts as zeros or from a base, and is surrounded by canaries. Every 200 steps the test" + " checks that the canaries are intact, that the device stopped only with a fault that names" + " the driver's mistake, and that it serves a valid request after a reset.");
+        report.add("A fuzzing driver exercises each device. It accesses registers and configuration at any"
+                + " offset and width, and sets random status values and features. On all queues it submits"
+                + " descriptor chains that loop, point anywhere, are huge, or are modified by another thread"
+                + " while the device processes them. The device is paused and restored in between. Guest RAM"
+                + " starts as zeros or from a base, and is surrounded by canaries. Every 200 steps the test"
+                + " checks that the canaries are intact, that the device stopped only with a fault that names"
+                + " the driver's mistake, and that it serves a valid request after a reset.");
         report.add(results.devices());
         report.add("Device faults by cause (numbers are shown as #):");
         report.add(results.faults());
@@ -74,7 +83,8 @@ final class HostileCommand implements Callable<Integer> {
         Path tests = Report.home().resolve("hypervisor-native/target/test-classes");
         if (!Files.isDirectory(tests)) {
             throw new ToolException(
-                    ToolException.REFUSED, "the test classes in " + tests + " are missing. Build them with 'mvn -DskipTests package'");
+                    ToolException.REFUSED,
+                    "the test classes in " + tests + " are missing. Build them with 'mvn -DskipTests package'");
         }
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());

@@ -46,7 +46,8 @@ record HostileResults(ReportTable devices, ReportTable faults, List<String> wron
             }
         }
         if (!found && wrong.isEmpty()) {
-            throw new ToolException(ToolException.INTERNAL, "the fuzzer printed no result for any device: " + output.strip());
+            throw new ToolException(
+                    ToolException.INTERNAL, "the fuzzer printed no result for any device: " + output.strip());
         }
         ReportTable faults = new ReportTable("fault", "times");
         kinds.forEach((kind, times) -> faults.row(kind, Long.toString(times)));

@@ -31,14 +31,22 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust soak kills --times 2",
-        description = "Kill the source, the target or the leader during live migrations, and check that the" + " cluster recovers. Kills both the node process alone and the node with its workers.")
+        description = "Kill the source, the target or the leader during live migrations, and check that the"
+                + " cluster recovers. Kills both the node process alone and the node with its workers.")
 final class KillsCommand implements Callable<Integer> {
     private static final int NODES = 3;
 
-    @Option(names = "--times", paramLabel = "N", defaultValue = "10", description = "Repeat each kind of kill N times (default: 10).")
+    @Option(
+            names = "--times",
+            paramLabel = "N",
+            defaultValue = "10",
+            description = "Repeat each kind of kill N times (default: 10).")
     private int times;
 
-    @Option(names = "--seed", paramLabel = "SEED", description = "Reuse the seed of an earlier run to repeat the timing of its kills (default: random).")
+    @Option(
+            names = "--seed",
+            paramLabel = "SEED",
+            description = "Reuse the seed of an earlier run to repeat the timing of its kills (default: random).")
     private Long seed;
 
     @Spec
@@ -61,7 +69,7 @@ final class KillsCommand implements Callable<Integer> {
             Random random = new Random(used);
             for (int turn = 1; turn <= times; turn++) {
                 killEverybody(kills, copyMs, random, results);
-                // Whoever ends the soak early has a report of what was done.
+                // Write the report after each round, so that an interrupted run leaves one.
                 report(used, machine, copyMs, turn, results).write(Report.home());
             }
         }
@@ -88,7 +96,14 @@ final class KillsCommand implements Callable<Integer> {
                 "./stardust soak kills --times " + turns + " --seed " + used,
                 System.out);
         report.add(machine);
-        report.add("Three nodes run on this machine. A VM with 256 MiB fills 128 MiB, rewrites another 32 MiB" + " at 60 MiB/s and writes to its disk while it migrates. Without a kill, copying takes " + copyMs + " ms. At a random point, the source, the target or the leader is killed with SIGKILL and" + " restarted immediately. Two in five kills fall within 60 ms of the pause, around the" + " commit. Within 30 s, all nodes must agree on the VM's host, no other host may have a vCPU" + " thread or file of the VM, and the VM must not be paused. No sample (one every 5 ms) may" + " find two guests inside KVM_RUN. No heartbeat may be missing or repeated, and the guest" + " must report no error. A VM may be lost only if no complete copy survived.");
+        report.add("Three nodes run on this machine. A VM with 256 MiB fills 128 MiB, rewrites another 32 MiB"
+                + " at 60 MiB/s and writes to its disk while it migrates. Without a kill, copying takes " + copyMs
+                + " ms. At a random point, the source, the target or the leader is killed with SIGKILL and"
+                + " restarted immediately. Two in five kills fall within 60 ms of the pause, around the"
+                + " commit. Within 30 s, all nodes must agree on the VM's host, no other host may have a vCPU"
+                + " thread or file of the VM, and the VM must not be paused. No sample (one every 5 ms) may"
+                + " find two guests inside KVM_RUN. No heartbeat may be missing or repeated, and the guest"
+                + " must report no error. A VM may be lost only if no complete copy survived.");
         tell(report, results);
         return report;
     }

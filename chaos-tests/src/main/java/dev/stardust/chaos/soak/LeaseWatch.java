@@ -15,12 +15,12 @@ final class LeaseWatch {
     private int looks;
     private int unanswered;
 
-    /** A watch over a cluster of so many hosts. */
+    /** @param hosts the expected number of hosts */
     LeaseWatch(int hosts) {
         this.hosts = hosts;
     }
 
-    /** Takes an answer of {@code /nodes}. */
+    /** Processes a response of {@code /nodes}. */
     void look(String askedNode, JsonNode answer) {
         looks++;
         int alive = 0;
@@ -37,23 +37,23 @@ final class LeaseWatch {
         }
     }
 
-    /** A node gave no answer. */
+    /** Counts a request that got no response. */
     void unanswered() {
         looks++;
         unanswered++;
     }
 
-    /** Lines of a node's log that tell of an ended lease. */
+    /** The lines of a node's log that report an expired lease. */
     static List<String> ended(List<String> log) {
         return log.stream().filter(l -> ENDED.matcher(l).find()).toList();
     }
 
-    /** How many renewals of a lease failed, each of which is repeated well within the lease. */
+    /** The number of failed lease renewals. Each is retried well before the lease expires. */
     static long late(List<String> log) {
         return log.stream().filter(l -> LATE.matcher(l).find()).count();
     }
 
-    /** What was seen of hosts that are not alive. */
+    /** The observations of hosts that were not alive. */
     List<String> seen() {
         return List.copyOf(seen);
     }

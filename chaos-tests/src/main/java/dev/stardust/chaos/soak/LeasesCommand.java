@@ -34,7 +34,8 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust soak leases --minutes 30",
-        description = "Check that no host lease expires in an idle three-node cluster. The second half of the run" + " adds CPU load.")
+        description = "Check that no host lease expires in an idle three-node cluster. The second half of the run"
+                + " adds CPU load.")
 final class LeasesCommand implements Callable<Integer> {
     private static final int NODES = 3;
     private static final int START_TIMEOUT_MS = 180_000;
@@ -42,7 +43,11 @@ final class LeasesCommand implements Callable<Integer> {
     private static final int SETTLE_MS = 10_000;
     private static final int HOGS = 2;
 
-    @Option(names = "--minutes", paramLabel = "N", defaultValue = "10", description = "Run for N minutes (default: 10).")
+    @Option(
+            names = "--minutes",
+            paramLabel = "N",
+            defaultValue = "10",
+            description = "Run for N minutes (default: 10).")
     private int minutes;
 
     @Spec
@@ -93,11 +98,15 @@ final class LeasesCommand implements Callable<Integer> {
         Map<String, Use> busy = watchFor(cluster, processes, halfMs);
         hog.close();
 
-        report.add("Three nodes form one cluster on this machine, and each runs an idle VM (32 MiB) in a" + " worker. The test adds no load for the first " + minutes / 2.0 + " minutes. For the other " + minutes / 2.0 + " minutes, it runs " + HOGS + " busy loops.");
+        report.add("Three nodes form one cluster on this machine, and each runs an idle VM (32 MiB) in a"
+                + " worker. The test adds no load for the first " + minutes / 2.0 + " minutes. For the other "
+                + minutes / 2.0 + " minutes, it runs " + HOGS + " busy loops.");
         report.add(uses(idle, busy));
         List<String> wrong = wrong(cluster);
         report.add(wrong.isEmpty() ? "No lease expired." : "Wrong:\n\n- " + String.join("\n- ", wrong));
-        report.add("The host list was requested " + watch.looks() + " times, and " + watch.notAnswered() + " requests got no response. " + late(cluster) + " lease renewals were not confirmed on the first attempt.");
+        report.add("The host list was requested " + watch.looks() + " times, and " + watch.notAnswered()
+                + " requests got no response. " + late(cluster)
+                + " lease renewals were not confirmed on the first attempt.");
         return wrong;
     }
 
@@ -137,7 +146,7 @@ final class LeasesCommand implements Callable<Integer> {
             try {
                 watch.look(asked.name(), cluster.client(asked).get("/nodes"));
             } catch (RuntimeException e) {
-                // The leases are judged, not the API: a node that is too busy to answer is counted apart.
+                // This test checks leases, not the API, so a node that is too busy to respond is only counted.
                 watch.unanswered();
             }
             sleep(LOOK_MS);

@@ -9,17 +9,17 @@ import java.util.List;
 final class ProcessUse {
     private ProcessUse() {}
 
-    /** Memory in KiB, pages shared with others counted by share; 0 when the process is gone. */
+    /** The process's PSS in KiB, or 0 if it has exited. */
     static long pssKib(int pid) {
         try {
             return pssKib(Files.readAllLines(Path.of("/proc/" + pid + "/smaps_rollup")));
         } catch (IOException e) {
-            // Gone between being listed and being read: it uses nothing.
+            // The process exited after it was listed.
             return 0;
         }
     }
 
-    /** The same from the file's lines. */
+    /** Parses the PSS from the lines of {@code smaps_rollup}. */
     static long pssKib(List<String> lines) {
         for (String line : lines) {
             if (line.startsWith("Pss:")) {

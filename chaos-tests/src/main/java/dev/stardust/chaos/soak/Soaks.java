@@ -9,7 +9,7 @@ import java.util.concurrent.Callable;
 public final class Soaks {
     private Soaks() {}
 
-    /** Name to command. */
+    /** Returns the commands by name. */
     public static Map<String, Callable<Integer>> all() {
         Map<String, Callable<Integer>> all = new TreeMap<>();
         all.put("hostile", new HostileCommand());

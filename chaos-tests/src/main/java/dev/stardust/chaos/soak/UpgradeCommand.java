@@ -31,7 +31,8 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust soak upgrade --only 99c1a1f",
-        description = "Test a rolling upgrade from older versions of Stardust, and check that the guests keep" + " running.")
+        description =
+                "Test a rolling upgrade from older versions of Stardust, and check that the guests keep" + " running.")
 final class UpgradeCommand implements Callable<Integer> {
     private static final int START_MS = 180_000;
     private static final int BEAT_MS = 30_000;
@@ -179,7 +180,7 @@ final class UpgradeCommand implements Callable<Integer> {
         return newcomer;
     }
 
-    /** What a command prints that is of the version of the node it asks. */
+    /** Runs a command with the CLI of the node's own version, and returns its output. */
     private String run(Member asked, String... words) {
         return versions.get(asked.name()).run(asked, cluster.tokenFile(), words);
     }
@@ -197,7 +198,7 @@ final class UpgradeCommand implements Callable<Integer> {
                 run(asked, "exec", LINUX, "cat", "/proc/uptime").strip().split(" ")[0]);
     }
 
-    /** Ends a node's process and starts one of today on its data; that guest of it must not notice. */
+    /** Stops a node and starts the current version on its data directory. The given VM must keep running. */
     private Member replace(Member member, String vm) throws IOException {
         List<GuestThread> threads = GuestThread.of(member.data(), vm);
         require(threads.size() == 1, vm + " should have one vCPU thread, but has " + threads.size());
@@ -213,8 +214,11 @@ final class UpgradeCommand implements Callable<Integer> {
         versions.put(member.name(), today);
         cluster.start(now);
         cluster.awaitState(now, "member", START_MS);
-        LocalCluster.await("the upgraded node lists " + vm + " as running", START_MS, () -> run(now, "ps").matches("(?s).*\\b" + vm + " +running.*"));
-        require(GuestThread.of(member.data(), vm).equals(threads), vm + " was restarted by the upgrade: its vCPU thread changed");
+        LocalCluster.await("the upgraded node lists " + vm + " as running", START_MS, () -> run(now, "ps")
+                .matches("(?s).*\\b" + vm + " +running.*"));
+        require(
+                GuestThread.of(member.data(), vm).equals(threads),
+                vm + " was restarted by the upgrade: its vCPU thread changed");
         LocalCluster.await(vm + " prints more heartbeats", BEAT_MS, () -> beats(member, vm) > beats + 1);
         require(GuestLog.read(member.serialLog(vm)).complaints().isEmpty(), vm + " reported errors in its serial log");
         return now;
@@ -227,7 +231,7 @@ final class UpgradeCommand implements Callable<Integer> {
                 .orElse(0L);
     }
 
-    /** Each does with a VM on the other what users do. */
+    /** Runs common user commands through each node, on a VM on the other node. */
     private Member workTogether(Member one, Member other) throws IOException {
         for (Member asked : List.of(one, other)) {
             Member there = asked.equals(one) ? other : one;

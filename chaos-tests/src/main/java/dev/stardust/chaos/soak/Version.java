@@ -15,7 +15,7 @@ import java.util.List;
  * @param home the checkout's directory
  */
 public record Version(Path home, String classPath) {
-    /** The oldest commit whose users have a promise. */
+    /** The oldest commit that must stay compatible. */
     public static final String FIRST = "3ffc889";
 
     /** The newest such commit. Its public Java API is kept. */
@@ -27,12 +27,12 @@ public record Version(Path home, String classPath) {
     private static final String ARCHIVE = "-XX:SharedArchiveFile=";
     private static final String HOME = "-Dstardust.home=";
 
-    /** This one. */
+    /** The current version. */
     public static Version today() {
         return new Version(Installation.home().toAbsolutePath(), Installation.classPath());
     }
 
-    /** One that lies there, built. */
+    /** The built checkout in a directory. */
     public static Version in(Path folder) throws IOException {
         Path classPath = folder.resolve("ops").resolve("target").resolve("classpath");
         return new Version(folder.toAbsolutePath(), Files.readString(classPath).strip());
@@ -52,7 +52,7 @@ public record Version(Path home, String classPath) {
                 .startsWith(commit);
     }
 
-    /** The command line of a node of today as one of this version. */
+    /** Converts a node command line of the current version into one for this version. */
     public List<String> node(List<String> today) {
         List<String> command = new ArrayList<>();
         for (String word : today) {
@@ -71,7 +71,7 @@ public record Version(Path home, String classPath) {
         return command;
     }
 
-    /** What a command of this version prints that asks this node; it must go well. */
+    /** Runs this version's CLI against a node and returns the output. Fails if the command fails. */
     public String run(Member asked, Path tokenFile, String... words) {
         List<String> command = new ArrayList<>(List.of("env", "STARDUST_TOKEN_FILE=" + tokenFile));
         command.add("STARDUST_NODE=" + asked.address() + ":" + asked.portBase());

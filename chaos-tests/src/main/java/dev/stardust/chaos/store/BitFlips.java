@@ -27,14 +27,14 @@ final class BitFlips {
 
     /** The effect of one flipped bit. */
     enum Outcome {
-        /** A scrub, the opening or the list of images tells of it. */
+        /** The damage was reported by a scrub, on opening the store or on listing the images. */
         TOLD,
 
-        /** All images are as they were: it hit what is only a help, and is made anew. */
+        /** All images are intact, because the bit was in a file that the store rebuilds. */
         HARMLESS
     }
 
-    /** Makes the store in an empty folder. */
+    /** Creates the store in an empty directory. */
     BitFlips(Path folder, Random random) throws IOException {
         this.folder = folder;
         this.random = random;
@@ -47,7 +47,7 @@ final class BitFlips {
                         Progress.NONE);
             }
         }
-        open().close(); // Now the index of each full segment is there.
+        open().close(); // Reopening writes the index of each full segment.
     }
 
     private LocalStore open() throws IOException {
@@ -55,9 +55,9 @@ final class BitFlips {
     }
 
     /**
-     * One flip.
+     * Flips one bit, checks the store and restores the bit.
      *
-     * @throws IllegalStateException if it is not noticed and does harm
+     * @throws IllegalStateException if an image is corrupt and the store does not notice
      */
     Outcome flip() throws IOException {
         List<Path> files = files();

@@ -23,7 +23,7 @@ final class KillRounds {
     private final Random random;
     private final Ledger ledger = new Ledger();
 
-    /** @param folder an empty one */
+    /** @param folder an empty directory */
     KillRounds(Path folder, Random random) {
         this.folder = folder;
         this.random = random;
@@ -33,7 +33,7 @@ final class KillRounds {
         return ledger;
     }
 
-    /** One round; gives what is wrong after it. */
+    /** Runs one round and returns the problems found. */
     List<String> round() throws IOException, InterruptedException {
         int enough = ledger.acknowledged() + 1 + random.nextInt(MOST_OPERATIONS);
         Process process = start();
@@ -43,7 +43,7 @@ final class KillRounds {
                 ledger.read(line);
                 if (!killed && ledger.acknowledged() >= enough) {
                     Thread.sleep(random.nextInt(LONGEST_DELAY_MS));
-                    // By its handle: what it has said is still read.
+                    // Kill through the handle, so that the remaining output can still be read.
                     process.toHandle().destroyForcibly();
                     killed = true;
                 }

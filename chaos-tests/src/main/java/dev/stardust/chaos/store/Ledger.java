@@ -24,7 +24,7 @@ final class Ledger {
     private static final String COLLECTED = "store: collected";
     private static final String FAILED = "store: failed";
 
-    /** Images that are there, and those that may be there or not. */
+    /** Images that must exist, and images whose import or removal was in progress. */
     private final Set<Integer> there = new TreeSet<>();
 
     private final Set<Integer> unknown = new TreeSet<>();
@@ -33,7 +33,7 @@ final class Ledger {
     private int acknowledged;
     private int collections;
 
-    /** Takes a line of a workload; others are ignored. */
+    /** Processes a line of the workload's output. Unrelated lines are ignored. */
     void read(String line) {
         volumes.read(line);
         Matcher m = LINE.matcher(line.strip());
@@ -72,10 +72,11 @@ final class Ledger {
     }
 
     /**
-     * Opens the store that a workload left and looks at all of it. What was under way is settled by that.
+     * Opens the store that the workload left and verifies all of it. For operations that were in progress, the state
+     * found becomes the expected one.
      *
-     * @param work an empty folder
-     * @return what is wrong, nothing when all is well
+     * @param work an empty directory
+     * @return the problems found
      */
     List<String> verify(Path folder, Path work) throws IOException {
         List<String> wrong = new ArrayList<>(failures);
@@ -85,7 +86,7 @@ final class Ledger {
             verifyContent(store, work, wrong);
             volumes.verify(store, wrong);
             store.collect(false);
-            // Segments with little that is dead stay, and what is dead in them.
+            // Segments with little garbage are not compacted.
             long left = store.collect(true).freedBytes();
             if (left > 0) {
                 wrong.add(left + " bytes of garbage remained after a garbage collection");

@@ -31,7 +31,7 @@ final class PowerCuts implements AutoCloseable {
         return ledger;
     }
 
-    /** One round; gives what is wrong after it. */
+    /** Runs one round and returns the problems found. */
     List<String> round() throws IOException {
         int enough = acknowledged() + 1 + random.nextInt(MOST_OPERATIONS);
         lab.cut(this::read, () -> acknowledged() >= enough);

@@ -20,7 +20,6 @@ import java.util.Random;
  * Ledger}. Segments are small, so that compaction runs often.
  */
 public final class StoreLoad {
-    /** Bytes of a segment. */
     static final int SEGMENT_BYTES = 2 << 20;
 
     private static final int MOST_IMAGES = 12;
@@ -34,12 +33,12 @@ public final class StoreLoad {
         this.out = out;
     }
 
-    /** {@code StoreLoad FOLDER}: works until it is killed. */
+    /** Usage: {@code StoreLoad DIRECTORY}. Runs until it is killed. */
     public static void main(String[] args) throws IOException, InterruptedException {
         run(Path.of(args[0]), FileOpener.REAL, System.out);
     }
 
-    /** Works for ever, with segments on such a disk. */
+    /** Runs forever, and opens segment files through {@code disk}. */
     public static void run(Path folder, FileOpener disk, PrintStream out) throws IOException, InterruptedException {
         try (LocalStore store = open(folder, disk)) {
             StoreLoad workload = new StoreLoad(store, out);
@@ -117,7 +116,7 @@ public final class StoreLoad {
     private synchronized void say(String line) {
         out.print("store: " + line + "\n");
         if (out.checkError()) {
-            Runtime.getRuntime().halt(1); // Who started this was killed.
+            Runtime.getRuntime().halt(1); // The parent process was killed.
         }
     }
 }

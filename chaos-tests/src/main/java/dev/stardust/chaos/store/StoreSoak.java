@@ -22,18 +22,34 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust soak store --kills 20 --cuts 2 --flips 100",
-        description = "Check that the chunk store keeps its data through SIGKILL and power cuts, and that it" + " detects flipped bits.")
+        description = "Check that the chunk store keeps its data through SIGKILL and power cuts, and that it"
+                + " detects flipped bits.")
 public final class StoreSoak implements Callable<Integer> {
-    @Option(names = "--kills", paramLabel = "N", defaultValue = "200", description = "Kill the store's process with SIGKILL N times (default: 200).")
+    @Option(
+            names = "--kills",
+            paramLabel = "N",
+            defaultValue = "200",
+            description = "Kill the store's process with SIGKILL N times (default: 200).")
     private int kills;
 
-    @Option(names = "--cuts", paramLabel = "N", defaultValue = "50", description = "Cut the power of the emulated machine that runs the store N times (default: 50).")
+    @Option(
+            names = "--cuts",
+            paramLabel = "N",
+            defaultValue = "50",
+            description = "Cut the power of the emulated machine that runs the store N times (default: 50).")
     private int cuts;
 
-    @Option(names = "--flips", paramLabel = "N", defaultValue = "1000", description = "Flip N random bits in the store's files, one at a time (default: 1000).")
+    @Option(
+            names = "--flips",
+            paramLabel = "N",
+            defaultValue = "1000",
+            description = "Flip N random bits in the store's files, one at a time (default: 1000).")
     private int flips;
 
-    @Option(names = "--seed", paramLabel = "SEED", description = "Seed the timing of the faults and the choice of bits (default: random).")
+    @Option(
+            names = "--seed",
+            paramLabel = "SEED",
+            description = "Seed the timing of the faults and the choice of bits (default: random).")
     private Long seed;
 
     private final List<String> wrong = new ArrayList<>();
@@ -47,8 +63,11 @@ public final class StoreSoak implements Callable<Integer> {
                 "./stardust soak store --kills " + kills + " --cuts " + cuts + " --flips " + flips + " --seed " + used,
                 System.out);
         report.add(MachineDescription.text());
-        report.add(
-                "A store imports and removes images that share data. It also writes to a volume and clones," + " seals and deduplicates it. Garbage collection and compaction run concurrently throughout" + " (segments are 2 MiB). After each kill and power cut, all acknowledged data must be intact" + " and removed data must be gone. A garbage collection must reclaim all leaked space, and a" + " scrub must find no damage.");
+        report.add("A store imports and removes images that share data. It also writes to a volume and clones,"
+                + " seals and deduplicates it. Garbage collection and compaction run concurrently throughout"
+                + " (segments are 2 MiB). After each kill and power cut, all acknowledged data must be intact"
+                + " and removed data must be gone. A garbage collection must reclaim all leaked space, and a"
+                + " scrub must find no damage.");
         try (TempFolder folder = TempFolder.create(Path.of(System.getProperty("java.io.tmpdir")), "soak-store-")) {
             Random random = new Random(used);
             kill(folder.path(), random, report);
@@ -73,7 +92,8 @@ public final class StoreSoak implements Callable<Integer> {
             for (int round = 1; round <= cuts; round++) {
                 note("power cut " + round, rounds.round());
             }
-            report.add(cuts + " power cuts of a lab machine, each of which discards its page cache: " + counts(rounds.ledger()));
+            report.add(cuts + " power cuts of a lab machine, each of which discards its page cache: "
+                    + counts(rounds.ledger()));
         }
     }
 
@@ -87,11 +107,16 @@ public final class StoreSoak implements Callable<Integer> {
                 note("flip " + i, List.of(e.getMessage()));
             }
         }
-        report.add(flips + " bit flips at random places in the store's files: " + outcomes.getOrDefault(BitFlips.Outcome.TOLD, 0) + " were detected by a scrub, on opening the store or on listing images, and " + outcomes.getOrDefault(BitFlips.Outcome.HARMLESS, 0) + " hit files that the store rebuilds (segment indexes).");
+        report.add(flips + " bit flips at random places in the store's files: "
+                + outcomes.getOrDefault(BitFlips.Outcome.TOLD, 0)
+                + " were detected by a scrub, on opening the store or on listing images, and "
+                + outcomes.getOrDefault(BitFlips.Outcome.HARMLESS, 0)
+                + " hit files that the store rebuilds (segment indexes).");
     }
 
     private static String counts(Ledger ledger) {
-        return ledger.acknowledged() + " imports and removals and " + ledger.writes() + " volume writes were acknowledged, and " + ledger.collections() + " garbage collections finished.";
+        return ledger.acknowledged() + " imports and removals and " + ledger.writes()
+                + " volume writes were acknowledged, and " + ledger.collections() + " garbage collections finished.";
     }
 
     private void note(String what, List<String> found) {

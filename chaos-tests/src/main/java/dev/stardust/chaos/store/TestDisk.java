@@ -32,7 +32,7 @@ final class TestDisk {
         return blocks;
     }
 
-    /** What a version writes to a block; zeros for version 0. Some blocks are alike but for their beginning. */
+    /** The data that a version writes to a block; zeros for version 0. Some blocks differ only in their header. */
     static byte[] content(int block, long version) {
         byte[] content = new byte[BLOCK_BYTES];
         if (version > 0) {
@@ -44,7 +44,7 @@ final class TestDisk {
         return content;
     }
 
-    /** The version that a block says it is of. */
+    /** The version in a block's header. */
     static long version(byte[] content) {
         return ByteBuffer.wrap(content).getLong();
     }

@@ -19,7 +19,7 @@ final class TestImage {
         return NAME + number;
     }
 
-    /** Whether an image of that name is one of these. */
+    /** Whether the name belongs to a generated image. */
     static boolean isOne(String name) {
         return name.startsWith(NAME);
     }

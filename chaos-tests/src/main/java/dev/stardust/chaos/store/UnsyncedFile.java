@@ -8,7 +8,7 @@ import jnr.constants.platform.OpenFlags;
 
 /** A segment file whose sync does nothing. It proves that the power-cut test detects a store that fails to sync. */
 public final class UnsyncedFile extends NativeFile {
-    /** Opens segments so. */
+    /** Opens segment files that never sync. */
     public static final FileOpener OPENER = new FileOpener() {
         @Override
         public NativeFile create(Path path) throws IOException {

@@ -25,18 +25,18 @@ final class VolumeLedger {
     /** The version of each block of the disk. */
     private long[] disk = new long[TestDisk.BLOCKS];
 
-    /** A write that is begun and not acknowledged, 0 for none. */
+    /** The write that has started but is not acknowledged, or 0. */
     private long begun;
 
     /** The blocks of each clone. */
     private final Map<Integer, long[]> clones = new TreeMap<>();
 
-    /** Clones that may be there or not. */
+    /** Clones whose creation or removal was in progress. */
     private final Set<Integer> unknown = new HashSet<>();
 
     private int writes;
 
-    /** Takes a line of a workload; others are ignored. */
+    /** Processes a line of the workload's output. Unrelated lines are ignored. */
     void read(String line) {
         Matcher m = LINE.matcher(line.strip());
         if (!m.matches()) {
@@ -78,7 +78,7 @@ final class VolumeLedger {
         return writes;
     }
 
-    /** Tells what is wrong, and takes what is found for settled. */
+    /** Adds any problems to {@code wrong}, and adopts the state found as the expected one. */
     void verify(LocalStore store, List<String> wrong) throws IOException {
         Set<Integer> found = new HashSet<>();
         for (String name : store.volumes().names()) {

@@ -34,7 +34,7 @@ final class VolumeWork {
     private final Random random = new Random();
     private final Deque<Integer> clones = new ArrayDeque<>();
 
-    /** Held for writing by who closes the disk. */
+    /** The write lock is held while the disk is closed. */
     private final ReentrantReadWriteLock open = new ReentrantReadWriteLock();
 
     private LayeredVolume disk;
@@ -46,7 +46,7 @@ final class VolumeWork {
         this.say = say;
     }
 
-    /** The number of a clone of that name, -1 if it is none. */
+    /** The number in a clone's name, or -1 if the volume is not a clone. */
     static int cloneNumber(String name) {
         return name.startsWith(CLONE) ? Integer.parseInt(name.substring(CLONE.length())) : -1;
     }
@@ -55,7 +55,7 @@ final class VolumeWork {
         return CLONE + number;
     }
 
-    /** Works for ever. */
+    /** Runs forever. */
     void run() throws IOException, InterruptedException {
         prepare();
         disk = volumes.open(DISK);
@@ -108,7 +108,7 @@ final class VolumeWork {
         return newest;
     }
 
-    /** What takes the disk to be closed. */
+    /** Closes the disk to clone it, seal it or remove a clone, then reopens it. */
     private void closed(long version) throws IOException {
         open.writeLock().lock();
         try {

@@ -24,7 +24,7 @@ final class BenchImages {
         this.folder = folder;
     }
 
-    /** Makes those that are not there; gives all, in the order of their names. */
+    /** Builds the missing images and returns all of them, in name order. */
     List<Path> make() throws IOException {
         Files.createDirectories(folder);
         Path a = debian("a", "");
@@ -55,7 +55,7 @@ final class BenchImages {
         return image;
     }
 
-    /** Changed in place: 8 MB of new files, two removed. */
+    /** Copies an image, adds 8 MB of files to it and removes two files. */
     private Path changed(String name, Path from) throws IOException {
         Path image = folder.resolve(name);
         if (Files.exists(image)) {
@@ -70,7 +70,7 @@ final class BenchImages {
                 Path more = work.path().resolve("more" + i);
                 byte[] content = new byte[200_000];
                 new java.util.Random(i).nextBytes(content);
-                // Half of each compresses well, as what people install does.
+                // Half of each file compresses well, like typical installed software.
                 java.util.Arrays.fill(content, 0, content.length / 2, (byte) i);
                 Files.write(more, content);
                 lines.add("write " + more + " /opt/more" + i);

@@ -47,7 +47,9 @@ final class CoreSpeeds {
         row(table, "zstd " + ChunkCodec.DEFAULT_LEVEL + ", chunks of 32 KiB", this::compress);
         report.add(table);
         if (sink == 0) {
-            throw new IllegalStateException("the measured operations produced no result"); // Also keeps the work from being left out.
+            throw new IllegalStateException(
+                    "the measured operations produced no result"); // Using the result also keeps the JIT from
+                                                                   // eliminating the work.
         }
     }
 

@@ -26,14 +26,14 @@ final class CutsPart {
     private static final int WINDOW_BYTES = 1 << 20;
     private static final int THREADS = Runtime.getRuntime().availableProcessors();
 
-    /** Of a chunk in its segment, in the segment's index and in a manifest. */
+    /** The overhead per chunk in its segment, the segment's index and a manifest. */
     private static final int RECORD_BYTES = 56 + 12 + 40;
 
     private static final double MB = 1e6;
     private static final double NS = 1e9;
     private static final List<Integer> LEVELS = List.of(1, 2, 3, 4, 6, 9);
 
-    /** Least, average and most bytes. */
+    /** Minimum, average and maximum chunk size in bytes. */
     private static final List<int[]> SIZES = List.of(
             new int[] {2 << 10, 8 << 10, 32 << 10},
             new int[] {4 << 10, 16 << 10, 64 << 10},
@@ -75,7 +75,7 @@ final class CutsPart {
 
         @Override
         public void sync() {
-            // Nothing is kept.
+            // Nothing is stored.
         }
     }
 

@@ -26,7 +26,7 @@ final class DensityPart {
     private final Path image;
     private final int clones;
 
-    /** @param image an ext4, made as large as the base is to be */
+    /** @param image an ext4 image, which is copied and enlarged to the size of the base */
     DensityPart(Path folder, Path image, int clones) {
         this.folder = folder;
         this.image = image;
@@ -61,7 +61,9 @@ final class DensityPart {
         Summary clone = Summary.of(cloned);
         report.add(String.format(
                 Locale.ROOT,
-                "%,d clones of a Debian image of %.0f MB, each with %.1f MB of random bytes written at" + " random offsets: the store uses %,.0f MB, where full copies would use %,.0f MB. That saves" + " %.2f %%. Creating a clone durably took %.2f ms (median; slowest %.2f ms).",
+                "%,d clones of a Debian image of %.0f MB, each with %.1f MB of random bytes written at"
+                        + " random offsets: the store uses %,.0f MB, where full copies would use %,.0f MB. That saves"
+                        + " %.2f %%. Creating a clone durably took %.2f ms (median; slowest %.2f ms).",
                 clones,
                 SIZE_BYTES / MB,
                 writes.bytesEach() / MB,

@@ -61,7 +61,10 @@ final class FilesPart {
         double borgS = (System.nanoTime() - began) / S;
         report.add(String.format(
                 Locale.ROOT,
-                "%,d files of up to %,d bytes each (%.0f MB in total, or %.0f MB in 4 KiB file system" + " blocks) were imported from one tar. They became %,d chunks (one per %.0f files) and %.0f" + " MB of stored data, in %.1f s (%,.0f files/s, excluding process start). Looking up the" + " last file of the listing (%d bytes) took %.2f s. borg (zstd,3) needed %.0f MB and %.1f s.",
+                "%,d files of up to %,d bytes each (%.0f MB in total, or %.0f MB in 4 KiB file system"
+                        + " blocks) were imported from one tar. They became %,d chunks (one per %.0f files) and %.0f"
+                        + " MB of stored data, in %.1f s (%,.0f files/s, excluding process start). Looking up the"
+                        + " last file of the listing (%d bytes) took %.2f s. borg (zstd,3) needed %.0f MB and %.1f s.",
                 files,
                 MAX_BYTES,
                 bytes / MB,
@@ -81,7 +84,7 @@ final class FilesPart {
         return String.format(Locale.ROOT, "d%05d/file-%07d.json", i / FILES_A_FOLDER, i);
     }
 
-    /** Text that compresses as configurations and sources do. */
+    /** Writes files that compress like configuration files and source code. */
     private long write(Path tar) throws IOException {
         Random random = new Random(1);
         long bytes = 0;

@@ -64,7 +64,11 @@ final class IndexPart {
         }
         report.add(String.format(
                 Locale.ROOT,
-                "A store of %,d chunks of 8 bytes was filled in %.0f s. The index used at most %.1f bytes" + " per chunk while it grew (measured after the first tenth). Opening the store took %.2f s." + " A garbage collection that kept every second chunk took %.1f s, freed %,d bytes and moved" + " %,d. The collector keeps its marks in the index, so it needs no other memory: %,.0f MB" + " for 100,000,000 chunks.",
+                "A store of %,d chunks of 8 bytes was filled in %.0f s. The index used at most %.1f bytes"
+                        + " per chunk while it grew (measured after the first tenth). Opening the store took %.2f s."
+                        + " A garbage collection that kept every second chunk took %.1f s, freed %,d bytes and moved"
+                        + " %,d. The collector keeps its marks in the index, so it needs no other memory: %,.0f MB"
+                        + " for 100,000,000 chunks.",
                 chunks,
                 putS,
                 most,

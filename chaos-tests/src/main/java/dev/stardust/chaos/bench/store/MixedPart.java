@@ -28,7 +28,7 @@ final class MixedPart {
     private final Path cache;
     private final int bases;
 
-    /** @param cache where a minimal Debian and packages that were fetched are kept for the next time */
+    /** @param cache keeps a minimal Debian and the downloaded packages for later runs */
     MixedPart(Path folder, Path cache, int bases) {
         this.folder = folder;
         this.cache = cache;
@@ -83,7 +83,11 @@ final class MixedPart {
         double sum = (double) count * (1 + CLONES_EACH) * SIZE_BYTES;
         report.add(String.format(
                 Locale.ROOT,
-                "%,d Debian images of %.0f MB, each with a different package and its dependencies installed" + " (benchmarks/bases), use %,.0f MB as sparse files. The store uses %,.0f MB (%,.0f MB of" + " unique data before compression), or %.1f MB per image. With %d clones of each image, and" + " %.1f MB of random bytes written to each clone, the store uses %,.0f MB, where full copies" + " would use %,.0f MB. That saves %.2f %%.",
+                "%,d Debian images of %.0f MB, each with a different package and its dependencies installed"
+                        + " (benchmarks/bases), use %,.0f MB as sparse files. The store uses %,.0f MB (%,.0f MB of"
+                        + " unique data before compression), or %.1f MB per image. With %d clones of each image, and"
+                        + " %.1f MB of random bytes written to each clone, the store uses %,.0f MB, where full copies"
+                        + " would use %,.0f MB. That saves %.2f %%.",
                 count,
                 SIZE_BYTES / MB,
                 inFiles / MB,

@@ -19,13 +19,13 @@ final class RandomWrites {
     private final NativeBuffer data = new NativeBuffer(WRITE_BYTES);
     private final byte[] bytes = new byte[WRITE_BYTES];
 
-    /** @param megabytes (10^6 bytes) for each volume, rounded up to whole writes */
+    /** @param megabytes the MB (10^6 bytes) to write to each volume, rounded up to whole writes */
     RandomWrites(long seed, int megabytes) {
         random = new Random(seed);
         count = (int) ((megabytes * 1_000_000L + WRITE_BYTES - 1) / WRITE_BYTES);
     }
 
-    /** How much a volume gets. */
+    /** The bytes written to each volume. */
     long bytesEach() {
         return (long) count * WRITE_BYTES;
     }

@@ -43,7 +43,10 @@ final class ScrubPart {
             ScrubReport scrubbed = last[0];
             report.add(String.format(
                     Locale.ROOT,
-                    "A scrub of the four images, %s, took %.2f s and %.2f s of CPU time. It read %.0f MB from" + " disk (%.0f MB decompressed), which represent %,.0f MB of images (%,.0f MB without holes)." + " Throughput: %,.0f MB/s of chunks, %,.0f MB/s of images without holes, %,.0f MB/s of" + " images.",
+                    "A scrub of the four images, %s, took %.2f s and %.2f s of CPU time. It read %.0f MB from"
+                            + " disk (%.0f MB decompressed), which represent %,.0f MB of images (%,.0f MB without holes)."
+                            + " Throughput: %,.0f MB/s of chunks, %,.0f MB/s of images without holes, %,.0f MB/s of"
+                            + " images.",
                     scrubbed.pastCache()
                             ? "bypassing the page cache"
                             : "through the page cache (this file system has no direct I/O)",

@@ -13,7 +13,7 @@ import java.util.TreeMap;
  */
 record ShellTool(String name, List<String> programs, String create, String ingest, String restore)
         implements StoreTool {
-    /** The programs that users would take instead of ours, and ours with the start of its process. */
+    /** The tools to compare. Stardust's CLI is included, with its process start-up. */
     static List<StoreTool> all() {
         return List.of(
                 new ShellTool(
@@ -73,7 +73,7 @@ record ShellTool(String name, List<String> programs, String create, String inges
         Map<String, String> environment = new TreeMap<>(Map.of(
                 "R", repository.toString(),
                 "STARDUST", Report.home().toAbsolutePath().resolve("stardust").toString(),
-                // Of its own, so that no cache of another run helps.
+                // A private home directory, so that no cache from another run helps.
                 "HOME", repository.resolveSibling("home").toString(),
                 "RESTIC_PASSWORD", "none",
                 "BORG_UNKNOWN_UNENCRYPTED_REPO_ACCESS_IS_OK", "yes"));

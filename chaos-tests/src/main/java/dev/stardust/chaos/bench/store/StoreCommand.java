@@ -22,16 +22,22 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust bench store --parts tools --tools Stardust,borg",
-        description = "Measure the chunk store on Debian disk images, and compare it with borg, restic, casync," + " squashfs and zstd.")
+        description = "Measure the chunk store on Debian disk images, and compare it with borg, restic, casync,"
+                + " squashfs and zstd.")
 public final class StoreCommand implements Callable<Integer> {
-    @Option(names = "--rounds", paramLabel = "N", defaultValue = "3", description = "Measure each tool N times, after one warm-up round (default: 3).")
+    @Option(
+            names = "--rounds",
+            paramLabel = "N",
+            defaultValue = "3",
+            description = "Measure each tool N times, after one warm-up round (default: 3).")
     private int rounds;
 
     @Option(
             names = "--tools",
             paramLabel = "NAMES",
             split = ",",
-            description = "Compare only the tools whose names start with these prefixes, separated by commas" + " (default: all).")
+            description = "Compare only the tools whose names start with these prefixes, separated by commas"
+                    + " (default: all).")
     private List<String> tools;
 
     @Option(
@@ -39,8 +45,8 @@ public final class StoreCommand implements Callable<Integer> {
             paramLabel = "PARTS",
             split = ",",
             defaultValue = "speeds,cuts,scrub,index,files,density,mixed,tools",
-            description =
-                    "Run only these parts, separated by commas: speeds, cuts, scrub, index, files, density," + " mixed, tools (default: all).")
+            description = "Run only these parts, separated by commas: speeds, cuts, scrub, index, files, density,"
+                    + " mixed, tools (default: all).")
     private List<String> parts;
 
     @Option(
@@ -61,14 +67,16 @@ public final class StoreCommand implements Callable<Integer> {
             names = "--clones",
             paramLabel = "N",
             defaultValue = "1000",
-            description = "Create N clones of one image in the part 'density', and write 10 MB to each (default: 1000).")
+            description =
+                    "Create N clones of one image in the part 'density', and write 10 MB to each (default: 1000).")
     private int clones;
 
     @Option(
             names = "--bases",
             paramLabel = "N",
             defaultValue = "100",
-            description = "Build N Debian images with different packages in the part 'mixed', at most 100 (default: 100).")
+            description =
+                    "Build N Debian images with different packages in the part 'mixed', at most 100 (default: 100).")
     private int bases;
 
     @Override
@@ -81,7 +89,7 @@ public final class StoreCommand implements Callable<Integer> {
         Path cache = BuildCache.folder().resolve("bench-store");
         List<Path> images = new BenchImages(cache).make();
         try (Teardown teardown = new Teardown()) {
-            // The same file system as the repositories of users: a disk, not memory.
+            // Use a real disk, as users would, not tmpfs.
             Path folder = Files.createTempDirectory(BuildCache.folder(), "bench-");
             teardown.add(() -> LocalCluster.deleteTree(folder));
             if (parts.contains("speeds")) {
@@ -122,7 +130,9 @@ public final class StoreCommand implements Callable<Integer> {
         for (StoreTool tool : all) {
             for (String program : tool.programs()) {
                 if (!External.present(program)) {
-                    throw new ToolException(ToolException.REFUSED, program + " is not installed. Install it with apt-get, or choose other tools with --tools");
+                    throw new ToolException(
+                            ToolException.REFUSED,
+                            program + " is not installed. Install it with apt-get, or choose other tools with --tools");
                 }
             }
         }

@@ -36,7 +36,10 @@ final class StoreFigures {
     void addTo(Report report) {
         report.add(String.format(
                 Locale.ROOT,
-                "Four Debian images, %.0f MB in total, are ingested one by one into an empty repository," + " then restored and compared bit for bit. The tools alternate, the images are in the page" + " cache, and figures are medians of %d rounds. Times include process start-up, except for" + " *resident*, which is a warm process like a node.",
+                "Four Debian images, %.0f MB in total, are ingested one by one into an empty repository,"
+                        + " then restored and compared bit for bit. The tools alternate, the images are in the page"
+                        + " cache, and figures are medians of %d rounds. Times include process start-up, except for"
+                        + " *resident*, which is a warm process like a node.",
                 logicalBytes / MB,
                 rounds.values().stream().mapToInt(List::size).max().orElse(0)));
         ReportTable table = new ReportTable(

@@ -29,7 +29,7 @@ final class StoreRounds {
             for (StoreTool tool : tools) {
                 progress.printf("round %d of %d: %s%n", round, rounds, tool.name());
                 StoreFigures.Round r = round(tool, round);
-                if (round > 0) { // The first warms the cache with the images, and our JVM.
+                if (round > 0) { // Round 0 only warms the page cache and this JVM.
                     figures.add(tool.name(), r);
                 }
             }

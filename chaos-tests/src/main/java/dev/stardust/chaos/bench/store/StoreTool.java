@@ -6,21 +6,21 @@ import java.util.List;
 
 /** A tool that stores and restores disk images, as compared by the store benchmark. */
 interface StoreTool {
-    /** As the report names it. */
+    /** The row label in the report. */
     String name();
 
-    /** Programs that it needs. */
+    /** The programs that must be installed. */
     List<String> programs();
 
-    /** Makes an empty repository in a folder that is not there yet; not measured. */
+    /** Creates an empty repository in a new directory. Not measured. */
     void create(Path repository) throws IOException;
 
-    /** Puts an image into the repository, under the name of its file. */
+    /** Adds an image to the repository under its file name. */
     Timing ingest(Path repository, Path image) throws IOException;
 
-    /** Writes an image that was ingested into {@code target}, alone in its folder. */
+    /** Restores an ingested image to {@code target}, whose directory is otherwise empty. */
     Timing restore(Path repository, Path image, Path target) throws IOException;
 
-    /** Ends what the tool keeps open of a repository. */
+    /** Closes the repository, if the tool keeps it open. */
     default void close(Path repository) throws IOException {}
 }

@@ -15,7 +15,7 @@ final class TimedProgram {
 
     private TimedProgram() {}
 
-    /** Runs {@code command} with more variables in its environment. */
+    /** Runs {@code command} with additional environment variables. */
     static Timing run(Map<String, String> environment, List<String> command) {
         List<String> timed = new ArrayList<>(List.of("env"));
         environment.forEach((name, value) -> timed.add(name + "=" + value));
@@ -31,7 +31,6 @@ final class TimedProgram {
         return new Timing(Double.parseDouble(times.group(1)), user + system);
     }
 
-    /** Runs {@code command}. */
     static Timing run(String... command) {
         return run(Map.of(), List.of(command));
     }

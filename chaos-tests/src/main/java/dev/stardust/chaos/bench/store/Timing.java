@@ -15,13 +15,12 @@ record Timing(double wallS, double cpuS) {
 
     static final Timing NONE = new Timing(0, 0);
 
-    /** Work that may fail. */
     @FunctionalInterface
     interface Work {
         void run() throws IOException;
     }
 
-    /** What work in this process takes, with all its threads. */
+    /** Measures work in this process, including the CPU time of all its threads. */
     static Timing of(Work work) throws IOException {
         OperatingSystemMXBean process = (OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
         long cpu = process.getProcessCpuTime();

@@ -12,12 +12,12 @@ final class BenchPrograms {
 
     private BenchPrograms() {}
 
-    /** A C program of one file, {@code benchmarks/NAME/NAME.c}. */
+    /** Compiles {@code benchmarks/NAME/NAME.c}. */
     static Path program(String name, Path folder, String... more) {
         return build(name, ".c", folder.resolve(name), List.of(more));
     }
 
-    /** The smallest guest. */
+    /** Builds the minimal guest in {@code benchmarks/hello}. */
     static Path hello(Path folder) {
         return build(
                 "hello",

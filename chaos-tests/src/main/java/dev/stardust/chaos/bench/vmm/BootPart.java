@@ -18,9 +18,14 @@ import java.util.function.ToDoubleFunction;
 /** Measures the boot time of an unmodified Linux kernel and the number of VM exits during the boot. */
 final class BootPart {
     private static final String METHOD =
-            "Each VMM boots Debian's kernel (bzImage, quiet) with the initramfs described in" + " `docs/internals/testing.md`, 256 MiB and one vCPU. The time runs from the first KVM_RUN" + " to the first output of the init process. The VMMs alternate within one boot of the lab" + " machine. The C program is `benchmarks/linuxvmm`. It uses either private memory, where the" + " kernel may use huge pages, or a memfd as Stardust does. Each VMM's first boot is" + " excluded, because Stardust's code is not yet JIT-compiled then.";
+            "Each VMM boots Debian's kernel (bzImage, quiet) with the initramfs described in"
+                    + " `docs/internals/testing.md`, 256 MiB and one vCPU. The time runs from the first KVM_RUN"
+                    + " to the first output of the init process. The VMMs alternate within one boot of the lab"
+                    + " machine. The C program is `benchmarks/linuxvmm`. It uses either private memory, where the"
+                    + " kernel may use huge pages, or a memfd as Stardust does. Each VMM's first boot is"
+                    + " excluded, because Stardust's code is not yet JIT-compiled then.";
 
-    /** The names of {@link BootBench#NAMES} for the report. */
+    /** The report's labels for {@link BootBench#NAMES}. */
     private static final Map<String, String> TITLES = titles();
 
     private static Map<String, String> titles() {

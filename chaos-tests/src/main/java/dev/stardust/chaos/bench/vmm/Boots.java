@@ -24,7 +24,7 @@ record Boots(Map<String, List<Boot>> byName) {
      */
     record Boot(double upUs, double exits) {}
 
-    /** Reads {@code NAME up_us=N exits=N, ...}; other words between commas are left alone. */
+    /** Parses {@code NAME up_us=N exits=N, ...} and ignores other comma-separated items. */
     static Boots parse(String notes) {
         Map<String, List<Boot>> byName = new LinkedHashMap<>();
         Matcher m = BOOT.matcher(notes);
@@ -35,11 +35,13 @@ record Boots(Map<String, List<Boot>> byName) {
         return new Boots(byName);
     }
 
-    /** A contender's boots; an error if there are fewer than two, of which the first does not count. */
+    /** The boots of one VMM. Fails if there are fewer than two, because the first is a warm-up. */
     List<Boot> of(String name) {
         List<Boot> boots = byName.getOrDefault(name, List.of());
         if (boots.size() < 2) {
-            throw new ToolException(ToolException.INTERNAL, "the lab machine reported " + boots.size() + " boots by " + name + ", but at least 2 are needed");
+            throw new ToolException(
+                    ToolException.INTERNAL,
+                    "the lab machine reported " + boots.size() + " boots by " + name + ", but at least 2 are needed");
         }
         return boots;
     }

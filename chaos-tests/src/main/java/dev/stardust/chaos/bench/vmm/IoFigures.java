@@ -18,7 +18,7 @@ record IoFigures(Map<String, List<Double>> byKey) {
     private static final Pattern FIGURE =
             Pattern.compile("(?:^|, )([a-z]+ [a-z_]+)=(\\d{1,12}(?:\\.\\d{1,6})?)(?=,|$)");
 
-    /** Reads {@code NAME WORD=N, ...}; other words between commas are left alone. */
+    /** Parses {@code NAME METRIC=N, ...} and ignores other comma-separated items. */
     static IoFigures parse(String notes) {
         Map<String, List<Double>> byKey = new TreeMap<>();
         Matcher m = FIGURE.matcher(notes);
@@ -28,11 +28,12 @@ record IoFigures(Map<String, List<Double>> byKey) {
         return new IoFigures(byKey);
     }
 
-    /** The median of a contender's figures of that word. */
+    /** The median of one metric for one VMM. */
     double median(String contender, String word) {
         List<Double> figures = byKey.getOrDefault(contender + " " + word, List.of());
         if (figures.isEmpty()) {
-            throw new ToolException(ToolException.INTERNAL, "the lab machine reported no " + word + " result for " + contender);
+            throw new ToolException(
+                    ToolException.INTERNAL, "the lab machine reported no " + word + " result for " + contender);
         }
         return Summary.of(figures).median();
     }

@@ -19,9 +19,15 @@ import java.util.stream.Collectors;
 /** Measures the disk and network throughput of a Linux guest under Stardust's VMM and under QEMU. */
 final class IoPart {
     private static final String METHOD =
-            "The same guest runs fio and iperf3 under Stardust's VMM and under QEMU's microvm," + " alternating within one boot of the lab machine. The guest has virtio-mmio, one queue, one" + " vCPU and 256 MiB. fio uses direct I/O and libaio, with 4 KiB at queue depth 16 and 128" + " KiB at depth 8, for 4 s after a warm-up of 1 s. iperf3 uses one TCP stream for 4 s." + " Stardust's disk is a chunk store volume that was fully written beforehand; QEMU's is a" + " raw file with an I/O thread. Both are in memory. The network is a tap device that leads" + " to an iperf3 server in the lab machine.";
+            "The same guest runs fio and iperf3 under Stardust's VMM and under QEMU's microvm,"
+                    + " alternating within one boot of the lab machine. The guest has virtio-mmio, one queue, one"
+                    + " vCPU and 256 MiB. fio uses direct I/O and libaio, with 4 KiB at queue depth 16 and 128"
+                    + " KiB at depth 8, for 4 s after a warm-up of 1 s. iperf3 uses one TCP stream for 4 s."
+                    + " Stardust's disk is a chunk store volume that was fully written beforehand; QEMU's is a"
+                    + " raw file with an I/O thread. Both are in memory. The network is a tap device that leads"
+                    + " to an iperf3 server in the lab machine.";
 
-    /** What QEMU's microvm loads, and the folder where Debian puts it. */
+    /** The firmware files of QEMU's microvm, and their directories on Debian. */
     private static final Map<String, String> FIRMWARE = Map.of(
             "bios-microvm.bin", "/usr/share/seabios",
             "linuxboot_dma.bin", "/usr/share/qemu");

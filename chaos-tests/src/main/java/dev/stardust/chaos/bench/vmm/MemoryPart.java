@@ -27,16 +27,22 @@ import java.util.function.Predicate;
 final class MemoryPart {
     private static final int MEMORY_MIB = 16;
 
-    /** Peers have a process for each VM, so that fewer tell as much. */
+    /** The other VMMs use one process per VM, so fewer VMs give the same result. */
     private static final int PEER_VMS = 20;
 
     private static final String ARGS = "rate_mibs=0 hb_ms=10000 check_s=100000";
     private static final int READY_TIMEOUT_MS = 120_000;
 
-    /** The nodes' and the kernel's own work for the start is over then. */
+    /** By then the node and the kernel have finished their start-up work. */
     private static final int SETTLE_S = 10;
 
-    private static final String METHOD = "The VMs are idle test guests with " + MEMORY_MIB + " MiB each. Stardust runs all of them on one node, from one deployment; the other VMMs use" + " one process per VM. All figures are per VM. *Own* is the processes' memory (PSS) without" + " guest RAM. *Guest* is the guest RAM that was touched. *Machine* is the drop in the host's" + " MemAvailable, without guest RAM. Beyond *own*, it includes kernel memory (KVM, page" + " tables, threads) and, for Stardust, the growth of the node process. Other programs on the" + " host affect it, so on a shared host it is meaningful only with many VMs.";
+    private static final String METHOD = "The VMs are idle test guests with " + MEMORY_MIB
+            + " MiB each. Stardust runs all of them on one node, from one deployment; the other VMMs use"
+            + " one process per VM. All figures are per VM. *Own* is the processes' memory (PSS) without"
+            + " guest RAM. *Guest* is the guest RAM that was touched. *Machine* is the drop in the host's"
+            + " MemAvailable, without guest RAM. Beyond *own*, it includes kernel memory (KVM, page"
+            + " tables, threads) and, for Stardust, the growth of the node process. Other programs on the"
+            + " host affect it, so on a shared host it is meaningful only with many VMs.";
 
     private final int vms;
 
@@ -119,7 +125,7 @@ final class MemoryPart {
             }
             awaitReady(logs);
             long used = before - MemoryUse.availableNowKib();
-            // Their RAM is one mapping; the kernel may have made it one with a neighbour.
+            // Guest RAM is one anonymous mapping, which the kernel may have merged with an adjacent one.
             Predicate<Smaps.Mapping> isRam = m -> m.name().isEmpty() && m.sizeBytes() >= (long) MEMORY_MIB << 20;
             Smaps memory = Smaps.NONE;
             for (Process process : processes) {

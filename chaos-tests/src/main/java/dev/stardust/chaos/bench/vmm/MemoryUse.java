@@ -17,7 +17,7 @@ record MemoryUse(int vms, int processes, Smaps memory, long availableKib) {
     private static final Path MEMINFO = Path.of("/proc/meminfo");
     private static final String AVAILABLE = "MemAvailable:";
 
-    /** A VM's share of the processes without guest RAM. */
+    /** The process memory per VM, without guest RAM. */
     double ownKib() {
         return (double) (memory.pssKib() - memory.guestKib()) / vms;
     }
@@ -26,12 +26,12 @@ record MemoryUse(int vms, int processes, Smaps memory, long availableKib) {
         return (double) memory.guestKib() / vms;
     }
 
-    /** What the machine has less a VM, without guest RAM. */
+    /** The drop in the host's available memory per VM, without guest RAM. */
     double machineKib() {
         return (double) (availableKib - memory.guestKib()) / vms;
     }
 
-    /** Memory that programs can still get. */
+    /** The host's current MemAvailable. */
     static long availableNowKib() throws IOException {
         return availableKib(Files.readAllLines(MEMINFO));
     }

@@ -23,7 +23,7 @@ final class NodeStarter implements Starter {
     private final LocalCluster cluster;
     private int starts;
 
-    /** On a cluster of one node, which runs. */
+    /** @param cluster a running single-node cluster */
     NodeStarter(LocalCluster cluster) {
         this.cluster = cluster;
     }

@@ -12,7 +12,7 @@ final class OneNode {
 
     private OneNode() {}
 
-    /** Starts it below a folder that is made; the teardown ends it. */
+    /** Starts the cluster in a new directory, and registers it with the teardown. */
     static LocalCluster start(Path folder, Teardown teardown) throws IOException {
         LocalCluster cluster = teardown.add(new LocalCluster(Files.createDirectories(folder)));
         cluster.add(1, LocalCluster.freePortBase(1));

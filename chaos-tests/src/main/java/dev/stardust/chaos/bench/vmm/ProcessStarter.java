@@ -30,7 +30,6 @@ final class ProcessStarter implements Starter {
         this.command = command;
     }
 
-    /** The C VMM. */
     static ProcessStarter cvmm(Path stopwatch, Path cvmm) {
         return new ProcessStarter("C VMM", stopwatch, guest -> cvmm(cvmm, guest));
     }
@@ -45,7 +44,6 @@ final class ProcessStarter implements Starter {
                 guest.kernel().toString());
     }
 
-    /** QEMU's microvm. */
     static ProcessStarter qemu(Path stopwatch, int tscKhz) {
         return new ProcessStarter("QEMU microvm", stopwatch, guest -> qemu(guest, Guest.MEMORY_MIB, tscKhz));
     }
@@ -79,11 +77,12 @@ final class ProcessStarter implements Starter {
         }
     }
 
-    /** The figure in the stopwatch's output. */
+    /** Parses the start time from the output of {@code benchmarks/firstline}. */
     static double figure(String output) {
         Matcher found = FIGURE.matcher(output);
         if (!found.find()) {
-            throw new ToolException(ToolException.INTERNAL, "the timing program printed no first_line_us value: " + output.strip());
+            throw new ToolException(
+                    ToolException.INTERNAL, "the timing program printed no first_line_us value: " + output.strip());
         }
         return Double.parseDouble(found.group(1));
     }

@@ -24,13 +24,13 @@ record Smaps(long pssKib, long guestKib) {
     private static final Pattern PSS = Pattern.compile("Pss: +(\\d+) kB");
 
     /**
-     * A mapping.
+     * A memory mapping.
      *
-     * @param name of the file, empty without one
+     * @param name the mapped file, or empty for an anonymous mapping
      */
     record Mapping(long sizeBytes, String name) {}
 
-    /** Of a living process. */
+    /** Reads the memory use of a running process. */
     static Smaps of(long pid, Predicate<Mapping> isGuestRam) throws IOException {
         try (Stream<String> lines = Files.lines(Path.of("/proc/" + pid + "/smaps"))) {
             return parse(lines, isGuestRam);

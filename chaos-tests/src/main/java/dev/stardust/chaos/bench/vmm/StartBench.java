@@ -9,7 +9,7 @@ import java.util.Map;
 
 /** Measures guest start times, alternating between the VMMs. */
 final class StartBench {
-    /** Rounds before those that count: what stays resident is warm then, and so are files in the page cache. */
+    /** Warm-up rounds for the long-running processes and the page cache. */
     static final int WARM_UP = 10;
 
     private final List<Starter> starters;
@@ -28,12 +28,13 @@ final class StartBench {
      */
     record Figures(double firstUs, List<Double> us) {}
 
-    /** Runs so many rounds with a guest; gives the figures by the starters' names. */
+    /** Runs the given number of rounds and returns the results by starter name. */
     Map<String, Figures> run(Guest guest, int rounds) throws IOException {
         Map<String, Figures> results = new LinkedHashMap<>();
         for (int round = -WARM_UP; round < rounds; round++) {
             for (int i = 0; i < starters.size(); i++) {
-                // Each is first in turn, so that what one leaves behind (caches, a busy disk) meets all others.
+                // Rotate the order, so that the side effects of one starter (caches, a busy disk) affect all the
+                // others.
                 Starter starter = starters.get(Math.floorMod(i + round, starters.size()));
                 double us = starter.firstLineUs(guest);
                 if (round == -WARM_UP) {

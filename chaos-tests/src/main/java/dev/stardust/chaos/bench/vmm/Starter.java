@@ -4,12 +4,12 @@ import java.io.IOException;
 
 /** One way to start a guest, as compared by the start-time benchmark. */
 interface Starter {
-    /** What the report calls it. */
+    /** The row label in the report. */
     String name();
 
     /**
-     * Starts a guest, takes the time from the order until the first line of its serial output has arrived, in
-     * microseconds, and ends it.
+     * Starts a guest, destroys it again, and returns the microseconds from the request to its first line of serial
+     * output.
      */
     double firstLineUs(Guest guest) throws IOException;
 }

@@ -30,7 +30,8 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust bench vmm --parts start,memory --vms 50",
-        description = "Compare Stardust's VMM with a minimal VMM in C and with QEMU: start time, memory per VM," + " Linux boot time, and disk and network throughput.")
+        description = "Compare Stardust's VMM with a minimal VMM in C and with QEMU: start time, memory per VM,"
+                + " Linux boot time, and disk and network throughput.")
 public final class VmmCommand implements Callable<Integer> {
     private static final int MAX_VMS = 250;
 
@@ -42,7 +43,11 @@ public final class VmmCommand implements Callable<Integer> {
         IO
     }
 
-    @Option(names = "--rounds", paramLabel = "N", defaultValue = "30", description = "Start each guest N times with each VMM (default: 30).")
+    @Option(
+            names = "--rounds",
+            paramLabel = "N",
+            defaultValue = "30",
+            description = "Start each guest N times with each VMM (default: 30).")
     private int rounds;
 
     @Option(
@@ -56,7 +61,8 @@ public final class VmmCommand implements Callable<Integer> {
             names = "--parts",
             paramLabel = "PARTS",
             split = ",",
-            description = "Run only these parts, separated by commas: start, memory, boot, io (default: all, or" + " boot,io without KVM).")
+            description = "Run only these parts, separated by commas: start, memory, boot, io (default: all, or"
+                    + " boot,io without KVM).")
     private List<String> parts;
 
     @Spec
@@ -101,7 +107,7 @@ public final class VmmCommand implements Callable<Integer> {
             throw new ParameterException(spec.commandLine(), "--vms must be between 1 and " + MAX_VMS + ", not " + vms);
         }
         if (parts == null) {
-            // Linux is booted in a lab machine where need be.
+            // These two parts can use a lab machine, so they need no KVM on the host.
             return GuestRunner.kvm().usable() ? EnumSet.allOf(Part.class) : EnumSet.of(Part.BOOT, Part.IO);
         }
         Set<Part> wanted = EnumSet.noneOf(Part.class);
@@ -110,13 +116,15 @@ public final class VmmCommand implements Callable<Integer> {
                 wanted.add(Part.valueOf(part.toUpperCase(Locale.ROOT)));
             } catch (IllegalArgumentException e) {
                 throw new ParameterException(
-                        spec.commandLine(), "unknown part '" + part + "' in --parts: choose from start, memory, boot and io", e);
+                        spec.commandLine(),
+                        "unknown part '" + part + "' in --parts: choose from start, memory, boot and io",
+                        e);
             }
         }
         return wanted;
     }
 
-    /** Program to Debian packages. */
+    /** Maps each required program to its Debian packages. */
     private static Map<String, String> programs(Set<Part> wanted) {
         Map<String, String> all = new TreeMap<>(Map.of("gcc", "gcc libc6-dev", Microvm.PROGRAM, "qemu-system-x86"));
         if (wanted.contains(Part.BOOT) || wanted.contains(Part.IO)) {
@@ -136,7 +144,8 @@ public final class VmmCommand implements Callable<Integer> {
             if (!External.present(program)) {
                 throw new ToolException(
                         ToolException.REFUSED,
-                        program + " is not installed. Run 'sudo apt-get install --no-install-recommends " + debian + "'");
+                        program + " is not installed. Run 'sudo apt-get install --no-install-recommends " + debian
+                                + "'");
             }
         });
     }

@@ -42,9 +42,9 @@ final class WorkerStarter implements Starter, AutoCloseable {
     private int starts;
 
     /**
-     * A node's workers, none of which runs yet.
+     * Opens a worker pool without starting a worker.
      *
-     * @param data an empty folder
+     * @param data an empty directory
      */
     WorkerStarter(Path data) throws IOException {
         vms = Files.createDirectories(data.resolve("vms"));
@@ -101,7 +101,8 @@ final class WorkerStarter implements Starter, AutoCloseable {
                 List.of(),
                 Devices.NONE,
                 "");
-        // Opened for both, it neither waits for a writer nor sees an end when the writer goes.
+        // A FIFO opened for reading and writing neither blocks until a writer appears nor sees EOF when the writer
+        // closes.
         try (RandomAccessFile fifo = new RandomAccessFile(serial.toFile(), "rw")) {
             CompletableFuture<Long> lineNs = firstLine(fifo);
             long startNs = System.nanoTime();
@@ -112,7 +113,7 @@ final class WorkerStarter implements Starter, AutoCloseable {
         }
     }
 
-    /** When the first newline comes. */
+    /** Completes with the time at which the first newline arrives. */
     private static CompletableFuture<Long> firstLine(RandomAccessFile fifo) {
         CompletableFuture<Long> at = new CompletableFuture<>();
         Thread reader = new Thread(

@@ -36,7 +36,7 @@ import java.util.concurrent.TimeUnit;
  * restored into a second VM, so that one boot covers two ways to shut down.
  */
 final class AgentCase implements LinuxCase {
-    /** In a lab KVM does not learn what a guest writes to XCR0. */
+    /** In a lab machine, KVM is not notified of guest writes to XCR0. */
     static final String WORDS_OF_LAB = "noxsave";
 
     @Override
@@ -59,7 +59,9 @@ final class AgentCase implements LinuxCase {
         long start = System.nanoTime();
         KvmSupport support = KvmSupport.find(lab.folder());
         lab.note("KVM probed in " + sinceMs(start) + " ms");
-        LabContext.check(support.usable() && support.linux(), "the KVM probe reports that this host cannot run Linux guests: " + support.why());
+        LabContext.check(
+                support.usable() && support.linux(),
+                "the KVM probe reports that this host cannot run Linux guests: " + support.why());
         ExecutorService threads = Executors.newCachedThreadPool();
         try {
             work(lab, threads);
@@ -87,7 +89,7 @@ final class AgentCase implements LinuxCase {
             GuestRam.copy(first.machine().memory(), second.machine().memory());
             second.resume();
             restored(lab, second, threads);
-            // The connection has outlived the pause.
+            // The agent connection must have survived the pause.
             first.resume();
             LabGuest.await(agent.shutDown());
             end(first);
@@ -106,10 +108,12 @@ final class AgentCase implements LinuxCase {
 
     private static void end(LabGuest guest) {
         String reason = guest.awaitEnd().reason();
-        LabContext.check(reason.equals("guest powered off"), "the guest did not power off, but stopped for another reason: " + reason);
+        LabContext.check(
+                reason.equals("guest powered off"),
+                "the guest did not power off, but stopped for another reason: " + reason);
     }
 
-    /** As a host makes them for a VM of an image. */
+    /** The kernel command line that a host builds for a VM that boots an image. */
     private static String words() {
         ImageLinux linux = new ImageLinux(null, null, null, "/dev/vda", "ext4", "agent", null);
         return LinuxWords.of(
@@ -132,7 +136,9 @@ final class AgentCase implements LinuxCase {
                 null);
     }
 
-    /** The devices that a host gives such a VM; nothing to boot for a state. */
+    /**
+     * Creates a VM with the devices that a host would give it. {@code boot} is null for a VM that receives saved state.
+     */
     private static LabGuest build(LabContext lab, String name, BootSpec boot, MemoryDisk disk) throws IOException {
         MachineSpec spec = LinuxGuest.empty(lab, name).withDisks(List.of(new MachineSpec.Disk("disk-0", false)));
         Path socket = Files.createDirectory(lab.folder().resolve(name)).resolve(AgentSocket.VSOCK);
@@ -144,7 +150,7 @@ final class AgentCase implements LinuxCase {
                 disk);
     }
 
-    /** Asked again until it is up, as a host does. */
+    /** Retries until the agent is up, as a host does. */
     private static GuestAgent connect(LabContext lab, LabGuest guest, ExecutorService threads) {
         GuestAgent[] agent = new GuestAgent[1];
         String name = guest.machine().name();

@@ -38,7 +38,7 @@ final class AgentWork {
         this.threads = threads;
     }
 
-    /** Output, errors and code of commands come back; the words of the command line were heeded. */
+    /** Checks that commands return their output and exit code, and that the kernel command line was applied. */
     void commands() {
         expect("nova\n", 7, run("busybox", "sh", "-c", "busybox hostname; exit 7"));
         expect("1 (init)", 0, run("busybox", "head", "-c", "8", "/proc/1/stat"));
@@ -46,7 +46,10 @@ final class AgentWork {
         LabContext.check(mounts.exit.code() == 0, "the guest's root is not a writable ext4 on /dev/vda: " + mounts);
     }
 
-    /** It runs once, takes its secret, and whoever attaches sees all of it. */
+    /**
+     * Checks that the workload receives its secret and its input, and that a client which attaches later sees all
+     * output.
+     */
     void workload() throws IOException {
         GuestCommand command = GuestCommand.of(
                 "busybox",
@@ -56,7 +59,9 @@ final class AgentWork {
         byte[] secret = "swordfish\n".getBytes(StandardCharsets.US_ASCII);
         long pid = LabGuest.await(agent.startWorkload(command.withInput(), Map.of("word", secret)));
         WorkloadStatus status = LabGuest.await(agent.workloadStatus());
-        LabContext.check(status.equals(new WorkloadStatus(WorkloadStatus.State.RUNNING, pid, null)), "the workload should be running, but its status is " + status);
+        LabContext.check(
+                status.equals(new WorkloadStatus(WorkloadStatus.State.RUNNING, pid, null)),
+                "the workload should be running, but its status is " + status);
         Said said = new Said();
         Execution attached = LabGuest.await(agent.attach(said));
         LabGuest.await(attached.write("from the host\n".getBytes(StandardCharsets.US_ASCII)));
@@ -72,7 +77,7 @@ final class AgentWork {
                 "the workload should have exited with code 3, but its status is " + status);
     }
 
-    /** A file goes to the guest and comes back. */
+    /** Copies a file to the guest and back. */
     void copies() throws IOException {
         byte[] bytes = new byte[FILE_BYTES];
         new Random(11).nextBytes(bytes);
@@ -81,10 +86,12 @@ final class AgentWork {
         expect(Integer.toString(FILE_BYTES) + "\n", 0, run("busybox", "stat", "-c", "%s", "/many/file"));
         Path back = folder.resolve("back");
         LabGuest.await(agent.download("/many/file", back, threads));
-        LabContext.check(Arrays.equals(bytes, Files.readAllBytes(back)), "the file copied back from the guest differs from the original");
+        LabContext.check(
+                Arrays.equals(bytes, Files.readAllBytes(back)),
+                "the file copied back from the guest differs from the original");
     }
 
-    /** The guest is the one that was saved, and takes the time that it is told. */
+    /** Checks that the restored guest kept its state, and that its clock can be set. */
     void afterRestore() {
         checkExited();
         LabGuest.await(agent.setTime(OTHER_TIME));
@@ -102,7 +109,9 @@ final class AgentWork {
     }
 
     private static void expect(String output, int code, Said said) {
-        LabContext.check(said.output().equals(output) && said.exit.code() == code, "a guest command returned unexpected output or an unexpected exit code: " + said);
+        LabContext.check(
+                said.output().equals(output) && said.exit.code() == code,
+                "a guest command returned unexpected output or an unexpected exit code: " + said);
     }
 
     /**

@@ -13,7 +13,7 @@ final class BalloonWork implements DeviceWork {
     private static final long MIB = 1 << 20;
     private static final long TARGET_BYTES = 50 * MIB;
 
-    /** The host first must hold the memory that it is to get back: files are written and removed. */
+    /** The guest writes and deletes a file first, so that the host has backed the memory that it should get back. */
     static final String COMMANDS =
             """
             load virtio_balloon
@@ -51,8 +51,11 @@ final class BalloonWork implements DeviceWork {
         balloon.setTarget(TARGET_BYTES);
         guest.awaitLine(" KiB available");
         long after = heldBytes(guest.machine().memory());
-        lab.note("the guest used " + before / MIB + " MiB of host memory, and " + after / MIB + " MiB with a balloon of " + TARGET_BYTES / MIB + " MiB");
-        LabContext.check(before - after > TARGET_BYTES * 8 / 10, "inflating the balloon did not return enough memory to the host");
+        lab.note("the guest used " + before / MIB + " MiB of host memory, and " + after / MIB
+                + " MiB with a balloon of " + TARGET_BYTES / MIB + " MiB");
+        LabContext.check(
+                before - after > TARGET_BYTES * 8 / 10,
+                "inflating the balloon did not return enough memory to the host");
     }
 
     private static long heldBytes(GuestMemory memory) {

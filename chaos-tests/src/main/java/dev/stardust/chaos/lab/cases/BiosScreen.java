@@ -32,7 +32,7 @@ final class BiosScreen implements AutoCloseable {
         return new BiosScreen(console);
     }
 
-    /** Whether a text was printed since we are attached. */
+    /** Whether the text was printed since attaching. */
     boolean shows(String text) {
         try {
             while (console.read(buffer) > 0) {
@@ -45,7 +45,7 @@ final class BiosScreen implements AutoCloseable {
         return pattern(text).matcher(printed).find();
     }
 
-    /** SeaBIOS moves the cursor amid a text whenever its timer ticks, and then may print a character again. */
+    /** On a timer tick, SeaBIOS may move the cursor in the middle of a text and repeat a character. */
     private static Pattern pattern(String text) {
         return Pattern.compile(text.chars()
                 .mapToObj(c -> Pattern.quote(Character.toString(c)))

@@ -19,10 +19,13 @@ import java.util.regex.Pattern;
  * first KVM_RUN to the first output of init.
  */
 public final class BootBench implements LinuxCase {
-    /** The program's file beside the discs. */
+    /** The program's file name in {@code GuestFiles.discs}. */
     public static final String PROGRAM = "linuxvmm";
 
-    /** The contenders in the notes: ours, the C program with private memory and with memory shared as ours is. */
+    /**
+     * The VMM names in the results: Stardust, the C program with private memory, and the C program with a memfd like
+     * Stardust's.
+     */
     public static final List<String> NAMES = List.of("stardust", "c", "c-memfd");
 
     private static final int ROUNDS = 3;
@@ -35,13 +38,13 @@ public final class BootBench implements LinuxCase {
         return "bench-boot";
     }
 
-    /** Nothing is written after the first word until the machine is gone. */
+    /** The guest prints nothing after its first line. */
     @Override
     public String guestCommands() {
         return "sleep 100\n";
     }
 
-    /** A VMM has a CPU beside that of its guest, as it would have on a machine that somebody uses. */
+    /** The VMM gets a CPU in addition to its guest's, as it would on a real host. */
     @Override
     public int labCpus() {
         return 2;
@@ -64,8 +67,8 @@ public final class BootBench implements LinuxCase {
     }
 
     /**
-     * Looks seldom, since looking costs the lab's slow CPUs much and would be charged to our VMM; when the line came is
-     * told by the time of the log's last change, after which this guest writes nothing.
+     * Polls rarely, because polling is expensive in the lab machine and would count against Stardust. The boot time
+     * comes from the log's modification time instead, since the guest prints nothing afterwards.
      */
     private static String ours(LabContext lab, int round) throws IOException, InterruptedException {
         String name = "linux-" + round;

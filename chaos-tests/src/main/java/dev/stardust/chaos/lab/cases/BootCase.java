@@ -35,12 +35,13 @@ record BootCase(String name, Protocol protocol, int memoryMib, GuestEnd end) imp
                 + guest.machine().statusNow().exits() + " exits");
         LabContext.check(guest.awaitLine("clock: ").endsWith("kvm-clock"), "the guest's clock source is not kvm-clock");
         String memory = guest.awaitLine("memory: ");
-        // Some of it is the kernel's own from the start.
+        // The kernel reserves part of the memory at boot.
         LabContext.check(
                 Long.parseLong(memory.replaceAll("[^0-9]", "")) > memoryMib * 3L / 4 * 1024,
                 "the guest should have about " + memoryMib + " MiB, but reports " + memory);
         LabContext.check(
-                guest.awaitLine("line: ").equals("line: " + lab.commandLine()), "the guest's kernel command line differs from the configured one");
+                guest.awaitLine("line: ").equals("line: " + lab.commandLine()),
+                "the guest's kernel command line differs from the configured one");
         end.await(guest);
     }
 }

@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 record BridgePorts(String bridge) {
     private static final int TIMEOUT_S = 20;
 
-    /** The taps that are ports. */
+    /** The tap devices attached to the bridge. */
     Set<String> taps() throws IOException {
         try (Stream<Path> ports = Files.list(Path.of("/sys/class/net", bridge, "brif"))) {
             return ports.map(port -> port.getFileName().toString())
@@ -22,7 +22,7 @@ record BridgePorts(String bridge) {
         }
     }
 
-    /** Whether a port has heard a frame from that address, and no other port a later one. */
+    /** Whether the bridge has learned this MAC address on this port. */
     boolean heard(String mac, String port) {
         return External.run(TIMEOUT_S, List.of("bridge", "fdb", "show", "br", bridge))
                 .lines()

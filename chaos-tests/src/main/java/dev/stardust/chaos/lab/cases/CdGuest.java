@@ -12,7 +12,7 @@ import java.util.List;
  * to read the CD.
  */
 final class CdGuest {
-    /** Tells the command line, and reads the CD. */
+    /** Prints the kernel command line and reads the CD. */
     static final String COMMANDS =
             """
             echo "line: $(cat /proc/cmdline)"
@@ -37,15 +37,16 @@ final class CdGuest {
         return List.of(new DevicePart("cd", new ScsiDevice(MemoryDisk.of(lab.cd()), "cd")));
     }
 
-    /** Waits until all is seen to be as that entry of the CD would have it, and the guest has powered off. */
+    /** Checks that the guest booted the given menu entry and can read the CD, and waits until it powers off. */
     static void check(LabContext lab, LabGuest guest, String entry) {
         guest.awaitLine(LinuxGuest.UP);
         lab.note(entry + " up after " + guest.machine().statusNow().uptimeMs() + " ms");
         LabContext.check(
-                (guest.awaitLine("line: ") + " ").contains(" entry=" + entry + " "), // ISOLINUX adds words of its own
+                (guest.awaitLine("line: ") + " ").contains(" entry=" + entry + " "), // ISOLINUX adds its own arguments
                 "Linux was not started from the boot menu entry '" + entry + "'");
         LabContext.check(
-                guest.awaitLine("on the CD: ").equals("on the CD: hello from the CD"), "the guest cannot read the test file on the CD");
+                guest.awaitLine("on the CD: ").equals("on the CD: hello from the CD"),
+                "the guest cannot read the test file on the CD");
         guest.awaitEnd();
     }
 }

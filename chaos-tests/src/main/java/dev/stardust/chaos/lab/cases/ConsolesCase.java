@@ -63,7 +63,9 @@ final class ConsolesCase implements LinuxCase {
             awaitPrinted(serial, "hello a person at the console");
             guest.awaitLine("listening");
             guest.machine().tell("console", COLUMNS, ROWS);
-            LabContext.check(guest.awaitLine("after: ").endsWith(ROWS + " " + COLUMNS), "the guest's virtio console was not resized");
+            LabContext.check(
+                    guest.awaitLine("after: ").endsWith(ROWS + " " + COLUMNS),
+                    "the guest's virtio console was not resized");
             type(virtio, "a person at the terminal");
             guest.awaitLine("read: a person at the terminal");
             awaitPrinted(virtio, "hello a person at the terminal");
@@ -81,7 +83,9 @@ final class ConsolesCase implements LinuxCase {
         long end = System.currentTimeMillis() + LIMIT_MS;
         ByteBuffer bytes = ByteBuffer.allocate(4096);
         while (printed.indexOf(text) < 0) {
-            LabContext.check(System.currentTimeMillis() < end, "timed out waiting for '" + text + "' on the console, which printed: " + printed);
+            LabContext.check(
+                    System.currentTimeMillis() < end,
+                    "timed out waiting for '" + text + "' on the console, which printed: " + printed);
             from.read(bytes);
             printed.append(new String(bytes.array(), 0, bytes.position(), StandardCharsets.ISO_8859_1));
             bytes.clear();

@@ -6,10 +6,10 @@ import java.io.IOException;
 
 /** The host's side of a test of one virtual device in a Linux guest. */
 interface DeviceWork extends AutoCloseable {
-    /** The device. */
+    /** The device under test. */
     DevicePart part();
 
-    /** Takes its part in the work, and says by an exception what is not as it should be. */
+    /** Interacts with the guest, and throws if a check fails. */
     void check(LabGuest guest) throws IOException;
 
     @Override

@@ -39,7 +39,9 @@ final class DevicesCase implements LinuxCase {
                 work.check(guest);
             }
             String end = guest.awaitEnd().reason();
-            LabContext.check(end.equals("guest powered off"), "the guest did not power off, but stopped for another reason: " + end);
+            LabContext.check(
+                    end.equals("guest powered off"),
+                    "the guest did not power off, but stopped for another reason: " + end);
         }
     }
 }

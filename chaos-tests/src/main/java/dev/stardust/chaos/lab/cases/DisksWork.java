@@ -28,7 +28,7 @@ final class DisksWork {
 
     private final MemoryDisk disk = new MemoryDisk(DISK_BYTES);
 
-    /** Both, for {@link #disks}. */
+    /** The specs of the two {@link #disks}. */
     static List<MachineSpec.Disk> specs() {
         return List.of(new MachineSpec.Disk("first-disk", false), new MachineSpec.Disk("second-disk", true));
     }
@@ -39,10 +39,14 @@ final class DisksWork {
 
     void check(LabGuest guest) {
         LabContext.check(
-                guest.awaitLine("serials: ").equals("serials: first-disk second-disk"), "the guest sees wrong disk serial numbers");
-        LabContext.check(guest.awaitLine("read-only: ").equals("read-only: 0 1"), "the guest sees wrong read-only flags on its disks");
+                guest.awaitLine("serials: ").equals("serials: first-disk second-disk"),
+                "the guest sees wrong disk serial numbers");
+        LabContext.check(
+                guest.awaitLine("read-only: ").equals("read-only: 0 1"),
+                "the guest sees wrong read-only flags on its disks");
         String digest = guest.awaitLine("disk read back: ").split(" ")[3];
-        LabContext.check(disk.md5(5 << 16, 32 << 16).equals(digest), "the disk's content differs from what the guest wrote");
+        LabContext.check(
+                disk.md5(5 << 16, 32 << 16).equals(digest), "the disk's content differs from what the guest wrote");
         guest.awaitLine("refused to write the read-only disk");
     }
 }

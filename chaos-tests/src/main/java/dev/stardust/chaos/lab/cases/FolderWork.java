@@ -40,7 +40,7 @@ final class FolderWork implements DeviceWork {
         socket = lab.folder().resolve("folder.sock");
         Files.write(folder.resolve("large"), new byte[3_000_000]);
         Files.writeString(folder.resolve("answered"), "0\n");
-        // A lab's root, which is its initramfs, cannot be changed for another.
+        // Use chroot, because pivot_root does not work on the lab machine's initramfs root.
         program = new ProcessBuilder(
                         "virtiofsd",
                         "-f",
@@ -74,7 +74,7 @@ final class FolderWork implements DeviceWork {
     @Override
     public void check(LabGuest guest) throws IOException {
         guest.awaitLine("folder: mounted");
-        // Of 3,000,000 zeros.
+        // The MD5 of 3,000,000 zero bytes.
         guest.awaitLine("folder: c9fc2d3dd83ab67a129ac10b09c9ebbb");
         Path asked = folder.resolve("asked");
         for (int i = 1; i <= ROUNDS; i++) {
@@ -86,7 +86,7 @@ final class FolderWork implements DeviceWork {
         guest.awaitLine("folder: the host answered");
     }
 
-    /** It ends by itself with its machine. */
+    /** virtiofsd exits by itself when its VM does. */
     @Override
     public void close() throws IOException {
         try {

@@ -7,7 +7,7 @@ import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 
 /** The ways in which a Linux guest can stop. The VMM must report the correct reason for each. */
 enum GuestEnd {
-    /** The host presses the power button, the guest notices and shuts down. An input event of its has 24 bytes. */
+    /** The host presses the power button, and the guest shuts down. An input event is 24 bytes long. */
     POWER_BUTTON(
             """
             load button
@@ -43,18 +43,19 @@ enum GuestEnd {
         this.reason = reason;
     }
 
-    /** What the guest does for it. */
+    /** The guest's commands that cause this kind of stop. */
     String commands() {
         return commands;
     }
 
-    /** What the host does for it. */
+    /** The host's part in causing the stop. */
     void bringAbout(LabGuest guest) {}
 
-    /** Waits for it. */
+    /** Causes the stop, waits for it and checks the reported reason. */
     void await(LabGuest guest) {
         bringAbout(guest);
         MachineStatus end = guest.awaitOver();
-        LabContext.check(end.phase() == phase && end.reason().equals(reason), "the VM stopped for an unexpected reason: " + end);
+        LabContext.check(
+                end.phase() == phase && end.reason().equals(reason), "the VM stopped for an unexpected reason: " + end);
     }
 }

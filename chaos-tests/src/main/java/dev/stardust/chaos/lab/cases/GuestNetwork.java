@@ -16,15 +16,15 @@ import java.util.Set;
 
 /** Sets up a node's host networking for the guests of a lab test case. */
 final class GuestNetwork {
-    /** The bridge for NAT, which no node has. */
+    /** A NAT bridge name that no real node uses. */
     static final String NAT_BRIDGE = "labnat0";
 
     private GuestNetwork() {}
 
     /**
-     * The networks of a host that has none yet.
+     * Sets up networking on a host that has none yet.
      *
-     * @param node its id
+     * @param node the node's id
      */
     static HostNetwork of(LabContext lab, String node) {
         HostNetwork network = new HostNetwork(

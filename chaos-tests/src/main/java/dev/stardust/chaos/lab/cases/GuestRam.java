@@ -7,7 +7,7 @@ import dev.stardust.hypervisor.memory.GuestMemory;
 final class GuestRam {
     private GuestRam() {}
 
-    /** Copies all that was ever touched. */
+    /** Copies every page that was ever touched. */
     static void copy(GuestMemory from, GuestMemory to) {
         DirtyBitmap held = DirtyBitmap.forBytes(from.sizeBytes());
         from.addTouched(held);

@@ -29,20 +29,20 @@ import java.util.List;
  * NAME METRIC=N}.
  */
 public final class IoBench implements LinuxCase {
-    /** Folder and disk image of {@link GuestTools} beside the discs, with fio and iperf3. */
+    /** The {@link GuestTools} directory with fio and iperf3, and its disk image. */
     public static final String TOOLS = "tools";
 
     public static final String TOOLS_IMAGE = "tools.ext4";
 
-    /** Folder of {@link GuestTools} with QEMU, and below it the folder of QEMU's firmware. */
+    /** The {@link GuestTools} directory with QEMU, and its firmware subdirectory. */
     public static final String QEMU = MicrovmGuest.QEMU;
 
     public static final String FIRMWARE = MicrovmGuest.FIRMWARE;
 
-    /** The contenders in the notes. */
+    /** The VMM names in the results. */
     public static final List<String> NAMES = List.of("stardust", "qemu");
 
-    /** Before what our threads took while the guest received, in a note. */
+    /** The prefix of the note that holds the CPU time of Stardust's threads while the guest was receiving. */
     public static final String PROFILE = "while receiving: ";
 
     private static final int ROUNDS = 2;

@@ -35,7 +35,7 @@ record IsoBiosCase(String name, CdLoader loader, boolean typed) implements Linux
 
     @Override
     public Duration limit() {
-        return Duration.ofMinutes(4); // for two boots; GRUB reads the kernel by 16 KiB, each waited for in turn
+        return Duration.ofMinutes(4); // for two boots; GRUB reads the kernel synchronously, 16 KiB at a time
     }
 
     @Override

@@ -40,8 +40,10 @@ record IsoFastCase(String name, CdLoader loader, List<String> started) implement
     public void run(LabContext lab) throws IOException {
         try (IsoImage image = IsoImage.open(lab.cd())) {
             IsoBootConfig config = IsoBootConfig.find(image);
-            LabContext.check(config.entries().size() == 2, "expected two boot menu entries, but found " + config.entries());
-            LabContext.check(config.choose(null).equals(config.choose("one")), "the default boot menu entry is not 'one'");
+            LabContext.check(
+                    config.entries().size() == 2, "expected two boot menu entries, but found " + config.entries());
+            LabContext.check(
+                    config.choose(null).equals(config.choose("one")), "the default boot menu entry is not 'one'");
             for (String entry : started) {
                 boot(lab, image, config, entry);
             }

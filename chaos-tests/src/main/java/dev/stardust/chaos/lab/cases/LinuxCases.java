@@ -29,18 +29,18 @@ public final class LinuxCases {
             new LiveMigrationCase(),
             new SavedBootCase());
 
-    /** Those that measure, or are for a power cut: no verdict of theirs is a test's. */
+    /** Benchmarks and power-cut workloads, which the test suite does not run as cases. */
     private static final List<LinuxCase> OTHERS =
             List.of(new BootBench(), new IoBench(), new StoreCase(true), new StoreCase(false));
 
     private LinuxCases() {}
 
-    /** The cases that need no disk or CD made for them, and nothing of a node. */
+    /** The cases that need no root disk, CD or node code. */
     public static List<LinuxCase> simple() {
         return withOneCpu(c -> c.cd().isEmpty() && !c.hasRoot() && !c.hasAgent() && !c.hasNodeParts());
     }
 
-    /** The cases that have a CD or a root made for them. */
+    /** The cases that need a CD or a root disk. */
     public static List<LinuxCase> withDiscs() {
         return withOneCpu(c -> c.cd().isPresent() || c.hasRoot() || (c.hasAgent() && !c.hasNodeParts()));
     }

@@ -7,7 +7,7 @@ import dev.stardust.hypervisor.machine.MachineSpec;
 
 /** Defines the VM in which most lab test cases run Debian's kernel. */
 final class LinuxGuest {
-    /** What the guests' first process says when it runs. */
+    /** The line that a guest's init script prints when it starts. */
     static final String UP = "INNER UP";
 
     static final int MEMORY_MIB = 256;
@@ -21,7 +21,7 @@ final class LinuxGuest {
                         lab.files().bzImage(), lab.files().initramfs(), lab.commandLine(), Protocol.LINUX));
     }
 
-    /** The same machine with nothing to boot, into which a saved state goes. */
+    /** The same VM without a kernel, for restoring saved state. */
     static MachineSpec empty(LabContext lab, String name) {
         return MachineSpec.of(name, MEMORY_MIB, lab.serialLog(name));
     }

@@ -54,13 +54,13 @@ final class LiveMigrationCase implements LinuxCase {
         return true;
     }
 
-    /** Two nodes start in it, and a JVM is slow in the lab. */
+    /** The case starts two nodes, and Java is slow in the lab machine. */
     @Override
     public Duration limit() {
         return Duration.ofMinutes(12);
     }
 
-    /** The guest is silent on its network unless it is spoken to, so that what the bridge hears is the announcement. */
+    /** The guest sends no packets by itself, so the bridge can learn its address only from the announcement. */
     @Override
     public String guestCommands() {
         return """
@@ -110,11 +110,13 @@ final class LiveMigrationCase implements LinuxCase {
                 nodes.run(vm(lab, network));
                 md5 = move(lab, nodes, new BridgePorts(network.bridge()));
             }
-            LabContext.check(md5OfDisk(two).equals(md5), "the disk's content on the target host differs from what the guest read");
+            LabContext.check(
+                    md5OfDisk(two).equals(md5),
+                    "the disk's content on the target host differs from what the guest read");
         }
     }
 
-    /** Gives the MD5 of the disk that the guest tells at its end. */
+    /** Migrates and checks the guest, and returns the MD5 of the disk that the guest prints last. */
     private static String move(LabContext lab, NodePair nodes, BridgePorts ports)
             throws IOException, InterruptedException {
         LogLines before = lab.follow(nodes.vmFolder(NodePair.ONE, VM).resolve("serial.log"));
@@ -123,17 +125,22 @@ final class LiveMigrationCase implements LinuxCase {
         Set<String> oldTaps = ports.taps();
         Vms.Migration told = nodes.migrate(VM, NodePair.TWO);
         long beatAtSwitch = lastBeat(after.lines());
-        lab.note(told.rounds().size() + " rounds, " + told.bytes() / 1024 + " KiB, paused " + told.pausedUs() / 1000 + " ms, total " + told.totalMs() + " ms");
+        lab.note(told.rounds().size() + " rounds, " + told.bytes() / 1024 + " KiB, paused " + told.pausedUs() / 1000
+                + " ms, total " + told.totalMs() + " ms");
         awaitAnnouncement(ports, oldTaps);
         long now = offsetS(after.await("beat " + (beatAtSwitch + BEATS) + " "));
-        LabContext.check(Math.abs(now - offsetS) <= TOLERANCE_S, "the guest's clock is off by " + (now - offsetS) + " s after the migration");
+        LabContext.check(
+                Math.abs(now - offsetS) <= TOLERANCE_S,
+                "the guest's clock is off by " + (now - offsetS) + " s after the migration");
         TcpTransfer.send(GUEST, END_PORT, 1);
         String disk = after.await("disk: ");
         List<String> lines = after.lines();
         long last = lastBeat(lines);
-        LabContext.check(lines.contains("all " + last + " blocks are right"), "a disk block is corrupt after the migration");
+        LabContext.check(
+                lines.contains("all " + last + " blocks are right"), "a disk block is corrupt after the migration");
         LabContext.check(lines.contains("memory is right"), "the guest's memory is corrupt after the migration");
-        LabContext.check(lines.stream().noneMatch(l -> l.startsWith("wrong: ")), "the guest read back a corrupt disk block");
+        LabContext.check(
+                lines.stream().noneMatch(l -> l.startsWith("wrong: ")), "the guest read back a corrupt disk block");
         List<Long> beats = lines.stream()
                 .filter(l -> l.startsWith("beat "))
                 .map(LiveMigrationCase::number)
@@ -148,7 +155,7 @@ final class LiveMigrationCase implements LinuxCase {
         return disk.split(" ")[1];
     }
 
-    /** Waits until the bridge has heard the guest at its new port. Nobody speaks to the guest before. */
+    /** Waits until the bridge has learned the guest's address on its new port. Nothing may contact the guest before. */
     private static void awaitAnnouncement(BridgePorts ports, Set<String> oldTaps)
             throws IOException, InterruptedException {
         while (true) {
@@ -157,7 +164,7 @@ final class LiveMigrationCase implements LinuxCase {
             if (taps.stream().anyMatch(tap -> ports.heard(MAC, tap))) {
                 return;
             }
-            Thread.sleep(LOOK_MS); // The case's time ends it.
+            Thread.sleep(LOOK_MS); // The case's timeout ends this loop.
         }
     }
 
@@ -168,7 +175,8 @@ final class LiveMigrationCase implements LinuxCase {
             vm = nodes.vm(VM);
         }
         LabContext.check(
-                vm.host().equals(NodePair.TWO) && vm.epoch() == 2, "the cluster state should show the VM on the target host at epoch 2, but shows " + vm);
+                vm.host().equals(NodePair.TWO) && vm.epoch() == 2,
+                "the cluster state should show the VM on the target host at epoch 2, but shows " + vm);
     }
 
     private static ObjectNode vm(LabContext lab, Network network) {
@@ -196,7 +204,7 @@ final class LiveMigrationCase implements LinuxCase {
         return Files.write(folder.resolve("disk.raw"), disk.array());
     }
 
-    /** How far the guest's clock was ahead of ours when it wrote the line, or rather when we saw it. */
+    /** How far the guest's timestamp in the line is ahead of the host's current time. */
     private static long offsetS(String beat) {
         return Long.parseLong(beat.substring(beat.lastIndexOf(' ') + 1)) - System.currentTimeMillis() / 1000;
     }
@@ -213,7 +221,7 @@ final class LiveMigrationCase implements LinuxCase {
                 .orElse(0);
     }
 
-    /** The disk from outside, by the files that the second node keeps. */
+    /** Computes the disk's MD5 on the host, from the second node's files. */
     private static String md5OfDisk(Path data) throws IOException, NoSuchAlgorithmException {
         Path vm = data.resolve("vms").resolve(VM);
         MessageDigest digest = MessageDigest.getInstance("MD5");

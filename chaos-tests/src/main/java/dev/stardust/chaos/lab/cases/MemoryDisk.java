@@ -19,7 +19,7 @@ final class MemoryDisk implements BlockBackend {
         bytes = new UnsafeBuffer(ByteBuffer.allocateDirect(sizeBytes));
     }
 
-    /** A disk with the bytes of a file. */
+    /** Creates a disk with the content of a file. */
     static MemoryDisk of(Path file) throws IOException {
         byte[] all = Files.readAllBytes(file);
         MemoryDisk disk = new MemoryDisk(all.length);
@@ -27,14 +27,13 @@ final class MemoryDisk implements BlockBackend {
         return disk;
     }
 
-    /** Another disk with the same bytes. */
     MemoryDisk copy() {
         MemoryDisk copy = new MemoryDisk(bytes.capacity());
         copy.bytes.putBytes(0, bytes, 0, bytes.capacity());
         return copy;
     }
 
-    /** Fills it with bytes that follow from a seed. */
+    /** Fills the disk with pseudo-random bytes. */
     void fillAtRandom(long seed) {
         byte[] all = new byte[bytes.capacity()];
         new Random(seed).nextBytes(all);

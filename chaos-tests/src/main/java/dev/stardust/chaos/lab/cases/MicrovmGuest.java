@@ -12,10 +12,10 @@ import java.util.concurrent.TimeUnit;
 
 /** Runs a lab test case's guest under QEMU's microvm, for comparison in benchmarks. */
 final class MicrovmGuest implements AutoCloseable {
-    /** Folder of {@link GuestTools} with QEMU, beside the discs. */
+    /** The {@link GuestTools} directory with QEMU. */
     static final String QEMU = "qemu";
 
-    /** Below it: QEMU's firmware. */
+    /** The subdirectory with QEMU's firmware. */
     static final String FIRMWARE = "share";
 
     private static final int LOOK_MS = 100;
@@ -31,10 +31,10 @@ final class MicrovmGuest implements AutoCloseable {
     }
 
     /**
-     * Starts it: one vCPU, the memory and kernel that ours has, ACPI, virtio-mmio.
+     * Starts the guest with one vCPU, ACPI, virtio-mmio, and the same memory and kernel as under Stardust.
      *
-     * @param serial the file that its serial output goes to
-     * @param devices QEMU's arguments for them
+     * @param serial receives the serial output
+     * @param devices QEMU's device arguments
      */
     static MicrovmGuest start(LabContext lab, Path serial, List<String> devices) throws IOException {
         Path folder = lab.files().discs().resolve(QEMU);
@@ -60,8 +60,9 @@ final class MicrovmGuest implements AutoCloseable {
         long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(limitS);
         while (!lines(serial).contains(wanted)) {
             if (!process.isAlive() || System.nanoTime() > end) {
-                String how =
-                        process.isAlive() ? "in " + limitS + " s" : "before QEMU exited with code " + process.exitValue();
+                String how = process.isAlive()
+                        ? "in " + limitS + " s"
+                        : "before QEMU exited with code " + process.exitValue();
                 throw new CaseFailure("QEMU's guest did not write '" + wanted + "' " + how + ": "
                         + Files.readString(output) + "\n" + String.join("\n", lines(serial)));
             }

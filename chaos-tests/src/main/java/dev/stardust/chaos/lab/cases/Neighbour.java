@@ -10,7 +10,7 @@ import java.util.concurrent.TimeUnit;
 
 /** A network peer in its own namespace that exchanges TCP data with a guest in both directions. */
 final class Neighbour {
-    /** What the guest has to do: {@code meet NAME ADDRESS} for each neighbour. */
+    /** Defines the guest's side. The guest runs {@code meet NAME ADDRESS} for each peer. */
     static final String COMMANDS =
             """
             meet() {
@@ -40,7 +40,7 @@ final class Neighbour {
     private final Network.Namespace place;
     private final FutureTask<TcpTransfer.Received> server;
 
-    /** Listens from now on. The guest knows it by that name. */
+    /** Starts listening. The guest's script refers to the peer by this name. */
     Neighbour(String name, Network.Namespace place) {
         this.name = name;
         this.place = place;
@@ -52,20 +52,24 @@ final class Neighbour {
     }
 
     /**
-     * Waits until guest and neighbour have sent each other megabytes that arrived as they were.
+     * Waits until the guest and the peer have each sent 1 MiB, and checks that it arrived intact.
      *
-     * @param seenAs the address under which the guest is to be seen
-     * @param address where the guest is reached
+     * @param seenAs the source address that the peer should see
+     * @param address the address at which the guest is reachable
      */
     void exchange(LabGuest guest, String seenAs, String address, int port) throws Exception {
         String sent = guest.awaitLine(name + " sent: ").split(" ")[2];
         TcpTransfer.Received received = await(server);
-        LabContext.check(received.md5().equals(sent), "the data that the peer received differs from what the guest sent");
-        LabContext.check(received.from().equals(seenAs), "the peer saw the guest's address as " + received.from() + ", not " + seenAs);
+        LabContext.check(
+                received.md5().equals(sent), "the data that the peer received differs from what the guest sent");
+        LabContext.check(
+                received.from().equals(seenAs),
+                "the peer saw the guest's address as " + received.from() + ", not " + seenAs);
         guest.awaitLine(name + " listening");
         String back = await(NamespaceThread.start(place, () -> TcpTransfer.send(address, port, SENT_BYTES)));
         LabContext.check(
-                guest.awaitLine(name + " got: ").split(" ")[2].equals(back), "the data that the guest received differs from what the peer sent");
+                guest.awaitLine(name + " got: ").split(" ")[2].equals(back),
+                "the data that the guest received differs from what the peer sent");
     }
 
     private static <T> T await(FutureTask<T> task) throws Exception {

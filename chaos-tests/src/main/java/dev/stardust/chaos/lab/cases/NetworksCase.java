@@ -91,9 +91,12 @@ final class NetworksCase implements LinuxCase {
             } finally {
                 host.detach(VM);
             }
-            LabContext.check(GuestNetwork.exists(bridge.bridge()), "detaching the VM removed a bridge that Stardust did not create");
+            LabContext.check(
+                    GuestNetwork.exists(bridge.bridge()),
+                    "detaching the VM removed a bridge that Stardust did not create");
         }
-        LabContext.check(!GuestNetwork.exists(GuestNetwork.NAT_BRIDGE), "the NAT bridge still exists after the VM was detached");
+        LabContext.check(
+                !GuestNetwork.exists(GuestNetwork.NAT_BRIDGE), "the NAT bridge still exists after the VM was detached");
         LabContext.check(
                 !new ProcessRunner().run("nft", "list", "tables").contains(GuestNetwork.NAT_BRIDGE),
                 "the nftables rules still exist after the VM was detached");

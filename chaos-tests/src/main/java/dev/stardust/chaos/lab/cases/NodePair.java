@@ -28,10 +28,10 @@ final class NodePair implements AutoCloseable {
     static final int PORT_BASE_ONE = 7700;
     private static final int PORT_BASE_TWO = 7710;
 
-    /** For a JVM that has seen nothing of this before, on emulated CPUs. */
+    /** Enough for a cold JVM on emulated CPUs. */
     private static final int LIMIT_S = 400;
 
-    /** Time in the lab is not time. */
+    /** Durations in the lab machine are not realistic. */
     private static final String DOWNTIME_LIMIT_MS = "10000";
 
     private static final int TRIES = 15;
@@ -46,7 +46,7 @@ final class NodePair implements AutoCloseable {
         this.two = two;
     }
 
-    /** Starts both and makes their cluster. */
+    /** Starts both nodes and forms the cluster. */
     static NodePair start(Path folder) throws IOException, InterruptedException {
         EmbeddedNode one = node(folder, ONE, PORT_BASE_ONE);
         EmbeddedNode two = node(folder, TWO, PORT_BASE_TWO);
@@ -67,7 +67,7 @@ final class NodePair implements AutoCloseable {
                 folder.resolve(name).toString(),
                 "--name",
                 name,
-                // Nothing is there but KVM, and a process that proves it would take half a minute.
+                // Only KVM is available here, and probing for it would take half a minute.
                 "--hypervisor",
                 "kvm",
                 "--port-base",
@@ -85,14 +85,14 @@ final class NodePair implements AutoCloseable {
         await(one.ask(Vms.RUN, vm));
     }
 
-    /** Moves a VM; gives what is told of the move. One that is given up leaves the VM where it was. */
+    /** Migrates a VM and returns the statistics. A cancelled attempt leaves the VM on its source, so it is retried. */
     Vms.Migration migrate(String vm, String to) throws IOException, InterruptedException {
         return patiently("move", () -> one.ask(Vms.MIGRATE, new Vms.Migrate(to), "vm", vm));
     }
 
     /**
-     * The first time that a node wants something of the other loads so many classes that it may take longer here than nodes
-     * wait for each other; so it is tried again, as a user would.
+     * Retries a request. The first request between the nodes loads so many classes that it may time out in the lab
+     * machine.
      */
     private static <T> T patiently(String what, Supplier<CompletionStage<T>> request)
             throws IOException, InterruptedException {
@@ -112,7 +112,7 @@ final class NodePair implements AutoCloseable {
         return await(two.ask(Vms.GET, null, "vm", name)).vm();
     }
 
-    /** What a node and its workers keep of a VM. */
+    /** The VM's directory on a node. */
     Path vmFolder(String node, String vm) {
         return folder.resolve(node).resolve("vms").resolve(vm);
     }

@@ -23,7 +23,9 @@ final class RngWork implements DeviceWork {
 
     @Override
     public void check(LabGuest guest) {
-        LabContext.check(guest.awaitLine("rng source: ").contains("virtio_rng"), "the guest does not use virtio-rng as its hardware random source");
+        LabContext.check(
+                guest.awaitLine("rng source: ").contains("virtio_rng"),
+                "the guest does not use virtio-rng as its hardware random source");
         String first = guest.awaitLine("rng first: ").split(" ")[2];
         String second = guest.awaitLine("rng second: ").split(" ")[2];
         LabContext.check(!first.equals(second), "virtio-rng returned the same bytes twice");

@@ -57,7 +57,8 @@ final class RootCase implements LinuxCase {
             VolumeBlockBackend disk = opener.open(extents, lab.folder().resolve("root.delta"), false);
             LabGuest guest = lab.start(
                     LinuxGuest.spec(lab, "linux").withDisks(List.of(new MachineSpec.Disk("root", false))), disk);
-            LabContext.check(guest.awaitLine("root: ").equals("root: ext4"), "the guest's root file system is not ext4");
+            LabContext.check(
+                    guest.awaitLine("root: ").equals("root: ext4"), "the guest's root file system is not ext4");
             String sum = guest.awaitLine("wrote: ").split(" ")[1];
             guest.awaitEnd();
             copy(disk, lab.files().result());
@@ -65,7 +66,7 @@ final class RootCase implements LinuxCase {
         }
     }
 
-    /** To where it is looked at from outside of the lab. */
+    /** Copies the disk to the result disk, where the host can check it. */
     private static void copy(VolumeBlockBackend disk, Path result) throws IOException {
         ByteBuffer part = ByteBuffer.allocateDirect(COPY_BYTES);
         try (FileChannel out = FileChannel.open(result, StandardOpenOption.WRITE)) {

@@ -46,7 +46,9 @@ final class SaveRestoreCase implements LinuxCase {
         second.machine().restoreState(state);
         GuestRam.copy(from.memory(), second.machine().memory());
         second.resume();
-        LabContext.check(second.awaitLine("tick ").compareTo("tick 3") > 0, "the restored guest did not continue from its saved state");
+        LabContext.check(
+                second.awaitLine("tick ").compareTo("tick 3") > 0,
+                "the restored guest did not continue from its saved state");
         long now = offsetS(second.awaitLine("tick 12 at "));
         LabContext.check(
                 Math.abs(now - offsetS) <= TOLERANCE_S,
@@ -55,7 +57,7 @@ final class SaveRestoreCase implements LinuxCase {
         second.awaitEnd();
     }
 
-    /** How far the guest's clock was ahead of ours when it wrote the line, or rather when we saw it. */
+    /** How far the guest's timestamp in the line is ahead of the host's current time. */
     private static long offsetS(String tick) {
         return Long.parseLong(tick.substring(tick.lastIndexOf(' ') + 1)) - System.currentTimeMillis() / 1000;
     }

@@ -23,7 +23,7 @@ import java.util.stream.Stream;
 final class SavedBootCase implements LinuxCase {
     private static final int LOOK_MS = 500;
 
-    /** The time of its first process tells boots apart. */
+    /** Prints the VM's identity. The timestamp of init's start identifies the boot. */
     private static final String TELL =
             """
             /bin/busybox --install -s /bin
@@ -63,7 +63,7 @@ final class SavedBootCase implements LinuxCase {
             NodePair.await(node.ask(Vms.RUN, vm("first")));
             String[] first = told(lab, "first");
             while (node.catalog().now().all(Kind.BOOTS).isEmpty()) {
-                Thread.sleep(LOOK_MS); // The case's time ends it.
+                Thread.sleep(LOOK_MS); // The case's timeout ends this loop.
             }
             NodePair.await(node.ask(Vms.RUN, vm("second")));
             String[] second = told(lab, "second");
@@ -77,10 +77,15 @@ final class SavedBootCase implements LinuxCase {
                         .map(words -> words[at])
                         .distinct()
                         .count();
-                LabContext.check(kinds == (word == 2 ? 1 : 3), "the VMs must share one boot but differ in MAC, UUID and IP address; field " + word + " is wrong in " + said);
+                LabContext.check(
+                        kinds == (word == 2 ? 1 : 3),
+                        "the VMs must share one boot but differ in MAC, UUID and IP address; field " + word
+                                + " is wrong in " + said);
             }
             Vms.Vm[] vms = NodePair.await(node.ask(Vms.LIST, null));
-            LabContext.check(Stream.of(vms).map(Vms.Vm::worker).distinct().count() == 1, "the VMs should share one worker, but use several");
+            LabContext.check(
+                    Stream.of(vms).map(Vms.Vm::worker).distinct().count() == 1,
+                    "the VMs should share one worker, but use several");
             lab.note(said);
             for (Vms.Vm vm : vms) {
                 NodePair.await(node.ask(Vms.REMOVE, null, "vm", vm.name(), "force", "true"));

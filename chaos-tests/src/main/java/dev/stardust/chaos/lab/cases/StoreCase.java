@@ -18,7 +18,7 @@ public final class StoreCase implements LinuxCase {
 
     private final boolean synced;
 
-    /** @param synced whether segments are synced; else as if that had been forgotten */
+    /** @param synced false to skip syncing segments, as a buggy store would */
     public StoreCase(boolean synced) {
         this.synced = synced;
     }

@@ -14,7 +14,7 @@ import java.util.Random;
 
 /** Sends and receives test data over TCP, and returns its MD5 digest for comparison. */
 final class TcpTransfer {
-    /** As long as most cases have: a server waits from before its guest boots. */
+    /** As long as a typical case, because a server starts waiting before its guest boots. */
     private static final int LIMIT_MS = 120_000;
 
     private TcpTransfer() {}
@@ -27,14 +27,14 @@ final class TcpTransfer {
      */
     record Received(String from, String md5) {}
 
-    /** A server whose {@link #receive} does not wait for ever. */
+    /** Opens a server socket with a timeout for {@link #receive}. */
     static ServerSocket listen(int port) throws IOException {
         ServerSocket server = new ServerSocket(port);
         server.setSoTimeout(LIMIT_MS);
         return server;
     }
 
-    /** Takes one connection and reads it to its end. */
+    /** Accepts one connection and reads it to EOF. */
     static Received receive(ServerSocket server) throws IOException {
         MessageDigest digest = md5();
         try (Socket socket = server.accept();

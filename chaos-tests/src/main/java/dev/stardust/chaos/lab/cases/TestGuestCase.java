@@ -30,7 +30,9 @@ final class TestGuestCase implements LinuxCase {
                 .withBoot(BootSpec.of(elf, "run_s=3 hb_ms=50")));
         guest.awaitLine("ready");
         guest.awaitEnd();
-        LabContext.check(guest.lines().stream().anyMatch(l -> l.startsWith("hb n=4 ")), "the test guest printed fewer than four heartbeats");
+        LabContext.check(
+                guest.lines().stream().anyMatch(l -> l.startsWith("hb n=4 ")),
+                "the test guest printed fewer than four heartbeats");
         LabContext.check(guest.lines().stream().noneMatch(l -> l.startsWith("error")), "the guest found errors");
     }
 }

@@ -18,7 +18,6 @@ record ThreadTimes(Map<String, Long> ticks) {
     private static final int STIME = 12;
     private static final int SHOWN = 6;
 
-    /** As of now. */
     static ThreadTimes now() throws IOException {
         Map<String, Long> ticks = new TreeMap<>();
         try (DirectoryStream<Path> tasks = Files.newDirectoryStream(Path.of("/proc/self/task"))) {
@@ -38,7 +37,7 @@ record ThreadTimes(Map<String, Long> ticks) {
         }
     }
 
-    /** The name stands in parentheses and may have any character; figures follow it, the state first. */
+    /** The name is in parentheses and may contain any character. The other fields follow, starting with the state. */
     private static void add(String stat, Map<String, Long> ticks) {
         if (stat.isEmpty()) {
             return;
@@ -48,7 +47,7 @@ record ThreadTimes(Map<String, Long> ticks) {
         ticks.merge(name, Long.parseLong(figures[UTIME]) + Long.parseLong(figures[STIME]), Long::sum);
     }
 
-    /** The threads that took most since {@code before}, in seconds. */
+    /** Lists the threads that used the most CPU time since {@code before}, in seconds. */
     String since(ThreadTimes before) {
         return ticks.entrySet().stream()
                 .map(e -> Map.entry(e.getKey(), e.getValue() - before.ticks.getOrDefault(e.getKey(), 0L)))

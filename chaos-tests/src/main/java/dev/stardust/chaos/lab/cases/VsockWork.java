@@ -70,7 +70,7 @@ final class VsockWork implements DeviceWork {
         }
     }
 
-    /** A connection to the guest's port 1000; refused, and asked for anew, until the guest listens. */
+    /** Connects to the guest's port 1000, retrying until the guest listens. */
     private static SocketChannel connected(Path socket) throws IOException {
         while (true) {
             SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(socket));
@@ -96,6 +96,8 @@ final class VsockWork implements DeviceWork {
             received.limit(at + PART_BYTES);
             while (received.hasRemaining() && channel.read(received) >= 0) {}
         }
-        LabContext.check(Arrays.equals(sent, received.array()), "the data that the guest echoed over vsock differs from what the host sent");
+        LabContext.check(
+                Arrays.equals(sent, received.array()),
+                "the data that the guest echoed over vsock differs from what the host sent");
     }
 }
