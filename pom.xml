@@ -23,9 +23,9 @@
     <test.jvms>1</test.jvms>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <!-- Tags of tests that are left out: what is long and seldom fails runs by 'stardust soak tests'. -->
+    <!-- Tags of excluded tests. Long tests that seldom fail run in 'stardust soak tests'. -->
     <excludedGroups>soak</excludedGroups>
-    <!-- Modules that have tests of our own VMM (tag kvm) say so: else a JVM would be started to find none. -->
+    <!-- Modules with tests of Stardust's VMM (tag kvm) set this to false. The others save a JVM start. -->
     <vmm.tests.none>true</vmm.tests.none>
     <!-- The executions set Surefire's own 'skip', which hides maven.test.skip from it. -->
     <maven.test.skip>false</maven.test.skip>
@@ -35,7 +35,7 @@
     <linux.tests.none>false</linux.tests.none>
     <vmm.tests.jvm>${java.home}/bin/java</vmm.tests.jvm>
     <vmm.tests.jvms>1</vmm.tests.jvms>
-    <!-- One where guests are emulated, which now and then come to a standstill or are late. -->
+    <!-- Set to one retry where guests are emulated, because those occasionally hang or are late. -->
     <vmm.tests.reruns>0</vmm.tests.reruns>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <aeron.version>1.51.0</aeron.version>
@@ -55,7 +55,7 @@
     <zstd.version>1.5.7-4</zstd.version>
     <!-- Agrona reads jdk.internal.misc.Unsafe; java.util.zip lets it hand buffers to CRC32C without a copy. -->
     <jvm.opens>--add-opens=java.base/jdk.internal.misc=ALL-UNNAMED --add-opens=java.base/java.util.zip=ALL-UNNAMED --add-opens=java.base/sun.nio.ch=ALL-UNNAMED</jvm.opens>
-    <!-- What later versions of Java warn of unless they are told that it may be; see the profile. -->
+    <!-- Flags that allow native access, which later Java versions warn about; see the profile. -->
     <jvm.access/>
   </properties>
 
@@ -304,7 +304,7 @@
             <arg>-Xmaxwarns</arg>
             <arg>200</arg>
             <arg>-Werror</arg>
-            <!-- Texts put together by invokedynamic make classes at each start: 20 ms of every command. -->
+            <!-- String concatenation by invokedynamic generates classes at each start, which costs every command 20 ms. -->
             <arg>-XDstringConcat=inline</arg>
           </compilerArgs>
         </configuration>
@@ -329,7 +329,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <version>3.5.3</version>
         <configuration>
-          <!-- As workers run, and Maven (.mvn/jvm.config): on two cores the second compiler costs short runs more than it gives. -->
+          <!-- C1 only, as for workers and Maven (.mvn/jvm.config): on two cores, C2 slows short runs down. -->
           <argLine>${jvm.opens} ${jvm.access} -Xshare:auto -Xmx1g -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=160m</argLine>
           <forkCount>${test.jvms}</forkCount>
           <systemPropertyVariables>

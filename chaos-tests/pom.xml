@@ -48,7 +48,7 @@
             </configuration>
           </execution>
           <execution>
-            <!-- How soon a cluster settles after a kill tells nothing while another has the same two cores; a lab takes them all. -->
+            <!-- These run alone: recovery after a kill times out while another cluster or a lab uses the same two cores. -->
             <id>alone</id>
             <goals>
               <goal>test</goal>

@@ -62,7 +62,7 @@ class PortableDeployTest {
         long oldBegan = began("old");
 
         Answer same = deploy(vm("web", "96MiB") + vm("old", "96MiB")).ok();
-        assertFalse(same.err().contains("restarted"), same::toString);
+        assertFalse(same.err().contains("restart"), same::toString);
         assertEquals("disk\n", pair.shell("web", "cat /kept"));
 
         Answer changed = deploy(vm("web", "128MiB") + "    diskSize: 12GiB\n" + vm("late", "96MiB"))
