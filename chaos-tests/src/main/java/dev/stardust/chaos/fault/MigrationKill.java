@@ -190,7 +190,7 @@ public final class MigrationKill {
                 .get("/vms/" + plan.vm() + "/explanation")
                 .path("balance")
                 .asText()
-                .contains("on its way")) {
+                .contains("it is migrating to")) {
             wrong.add("the VM's migration has not finished");
         }
         String owner = vm.path("host").asText();

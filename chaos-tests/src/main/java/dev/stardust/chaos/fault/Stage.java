@@ -102,7 +102,7 @@ record Stage(
                         asked.name() + " reports " + vm + " as running and protected by failover", LIMIT_MS, () -> {
                             JsonNode told = nodes.client(asked).get("/vms/" + vm + "/explanation");
                             return told.path("state").asText().equals("running")
-                                    && told.path("death").asText().startsWith("another host")
+                                    && told.path("death").asText().startsWith("it restarts on another host")
                                     && pulse.since(vm, sinceNs)
                                             .map(Member::name)
                                             .equals(Optional.of(

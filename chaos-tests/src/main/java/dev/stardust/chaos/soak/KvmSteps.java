@@ -47,7 +47,7 @@ final class KvmSteps {
 
     private KvmSteps() {}
 
-    /** The README's section "A Linux VM". */
+    /** The README's section "A first VM". */
     private static void readme(KvmCluster cluster) throws IOException, InterruptedException {
         try (Pty terminal = cluster.runOnTerminal("-it busybox sh")) {
             terminal.expect("# ", LIMIT);

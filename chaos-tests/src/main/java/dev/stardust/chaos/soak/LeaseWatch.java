@@ -8,7 +8,7 @@ import java.util.regex.Pattern;
 /** Detects expired host leases in the cluster's host list and in the nodes' logs. */
 final class LeaseWatch {
     private static final Pattern ENDED = Pattern.compile("lease \\S+ ended|has ended the lease|was taken for dead");
-    private static final Pattern LATE = Pattern.compile("a renewal of \\S+ is not confirmed");
+    private static final Pattern LATE = Pattern.compile("the renewal of lease \\S+ was not confirmed");
 
     private final int hosts;
     private final List<String> seen = new ArrayList<>();

@@ -66,6 +66,6 @@ class GuestVerdictTest {
     @Test
     void diskThatIsNotReadBackFailsTheRun() {
         GuestVerdict v = judge(beat(2, 1, 0, 2) + beat(3, 1, 0, 2) + beat(4, 1, 0, 2));
-        assertEquals("no disk block was read back since", v.wrong());
+        assertEquals("the guest has read back no disk block since the migration began", v.wrong());
     }
 }

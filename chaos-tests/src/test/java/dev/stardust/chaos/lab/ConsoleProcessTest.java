@@ -27,7 +27,7 @@ class ConsoleProcessTest {
 
     @Test
     void verdictsComeFromTheConsoleNotFromTheExitCode() throws IOException {
-        assertEquals("it ended with code 0", run("echo case one FAILED 1 ms: bad", LONG, took -> false));
+        assertEquals("the process exited with code 0", run("echo case one FAILED 1 ms: bad", LONG, took -> false));
         assertFalse(console.verdicts("").get(0).ok());
         assertTrue(Files.readString(folder.resolve("log")).matches(" +[0-9]+\\.[0-9]{3} case one FAILED 1 ms: bad\n"));
     }
@@ -35,15 +35,15 @@ class ConsoleProcessTest {
     @Test
     void processIsKilledAtItsTimeLimit() throws IOException {
         assertEquals(
-                "it was killed after 0 s",
+                "the process was killed after 0 s",
                 run("echo case one begin; exec sleep 600", Duration.ofMillis(300), took -> false));
-        assertEquals("it came to no end: x", console.verdicts("x").get(0).detail());
+        assertEquals("the case did not finish: x", console.verdicts("x").get(0).detail());
     }
 
     @Test
     void hungKernelIsKilledEarlyOnRequest() throws IOException {
         String end = run("echo BUG: soft lockup - CPU#0; exec sleep 600", LONG, took -> console.kernelFailed());
-        assertTrue(end.startsWith("it hung and was killed after "), end);
+        assertTrue(end.startsWith("the process hung and was killed after "), end);
     }
 
     @Test
@@ -78,7 +78,7 @@ class ConsoleProcessTest {
                 return took.toMillis() > 300 ? "up\n" : "";
             }
         });
-        assertEquals("it ended with code 0", end);
+        assertEquals("the process exited with code 0", end);
         assertTrue(console.verdicts("").get(0).ok());
     }
 

@@ -33,9 +33,10 @@ class LabConsoleTest {
         lines("boot", "case one begin", "| a", "panic");
         assertFalse(console.isComplete());
         List<Verdict> verdicts = console.verdicts("killed");
-        assertEquals(new Verdict("one", false, "it came to no end: killed", List.of("| a", "panic")), verdicts.get(0));
         assertEquals(
-                new Verdict("two", false, "it did not begin: killed", List.of("boot", "| a", "panic")),
+                new Verdict("one", false, "the case did not finish: killed", List.of("| a", "panic")), verdicts.get(0));
+        assertEquals(
+                new Verdict("two", false, "the case did not start: killed", List.of("boot", "| a", "panic")),
                 verdicts.get(1));
     }
 
@@ -126,8 +127,8 @@ class LabConsoleTest {
 
     @Test
     void aGuestThatRunsAndDoesNothingIsStuck() {
-        String stuck = "120 ms: it does not end within the case's time, or for a minute nothing; the machine:"
-                + " MachineStatus[phase=RUNNING, reason=]";
+        String stuck = "120 ms: the VM did not stop within the case's time, or the guest was inactive for a"
+                + " minute; the machine:" + " MachineStatus[phase=RUNNING, reason=]";
         assertTrue(new Verdict("a", false, stuck, List.of()).isStuck());
         assertFalse(new Verdict("a", true, stuck, List.of()).isStuck());
         assertFalse(new Verdict("a", false, stuck.replace("RUNNING", "FAILED"), List.of()).isStuck());

@@ -332,7 +332,7 @@ class PortableSnapshotTest {
         pair.cli()
                 .run("snapshot", "create", "one", "--name", "keep", "--quiesce")
                 .ok();
-        assertRefused(4, "there is a snapshot keep already", "snapshot", "create", "one", "--name", "keep");
+        assertRefused(4, "snapshot keep already exists", "snapshot", "create", "one", "--name", "keep");
         assertRefused(3, "there is no snapshot kep", "snapshot", "restore", "one", "kep");
         assertRefused(2, "incremental, full, disk, memory or device", "snapshot", "create", "one", "--type", "half");
         pair.cli()

@@ -51,7 +51,7 @@ class TestRunTest {
 
     @Test
     void aTestThatRanNowhereMakesTheRunFail() throws IOException {
-        assertEquals(1, judge(true, "ran nowhere: dev.stardust.a.VmmTest", "2 passed, 0 failed"));
+        assertEquals(1, judge(true, "test class did not run: dev.stardust.a.VmmTest", "2 passed, 0 failed"));
         report("vmm/TEST-vmm.xml", "<testcase name=\"boots\" classname=\"dev.stardust.a.VmmTest\"/>");
         assertEquals(0, judge(true, "in lab machines: 1, on this host: 2", "3 passed, 0 failed"));
         assertEquals(
@@ -75,7 +75,7 @@ class TestRunTest {
         report(
                 "TEST-late.xml",
                 "<testcase name=\"b\" classname=\"dev.stardust.a.GoodTest\"><flakyFailure message=\"late\"/></testcase>");
-        assertEquals(0, judge(false, "passed only when run again: a.GoodTest b: late", "3 passed, 0 failed"));
+        assertEquals(0, judge(false, "passed only on retry: a.GoodTest b: late", "3 passed, 0 failed"));
     }
 
     @Test
@@ -90,7 +90,7 @@ class TestRunTest {
         Path source = Files.createDirectories(project.resolve("m/src/test/java/dev/stardust/a"))
                 .resolve("VmmTest.java");
         Files.writeString(source, "class VmmTest {\n    @Tag(\"soak\")\n    void one() {}\n}\n");
-        assertEquals(1, judge(true, "ran nowhere"));
+        assertEquals(1, judge(true, "test class did not run"));
         Files.writeString(source, "@Tag(\"soak\")\nclass VmmTest {}\n");
         assertEquals(0, judge(true));
     }

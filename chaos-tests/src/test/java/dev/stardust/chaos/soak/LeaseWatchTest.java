@@ -34,7 +34,7 @@ class LeaseWatchTest {
         LeaseWatch watch = new LeaseWatch(3);
         watch.look("node-1", hosts("alive", "dead", "alive"));
         watch.look("node-2", hosts("alive", "alive"));
-        assertEquals(List.of("node-1 says that node-2 is dead", "node-2 knows 2 hosts, not 3"), watch.seen());
+        assertEquals(List.of("node-1 reports that node-2 is dead", "node-2 knows 2 hosts, not 3"), watch.seen());
     }
 
     @Test

@@ -95,7 +95,7 @@ final class ImageInspectCommandTest {
         ImageInspectCommand command = new ImageInspectCommand();
         new CommandLine(command).parseArgs(file.toString());
         String text = assertThrows(CliException.class, command::call).getMessage();
-        assertTrue(text.contains("demands a video mode"), text);
+        assertTrue(text.contains("requires a video mode"), text);
     }
 
     @Test

@@ -155,7 +155,7 @@ final class VolumeServingTest {
                         .code());
         CliRun tooLong = CliRun.of("volume", "export", "--store", store, "web", "--nbd", "/tmp/" + "x".repeat(200));
         assertEquals(CliException.REFUSED, tooLong.code());
-        assertTrue(tooLong.err().contains("use a shorter folder"), tooLong.err());
+        assertTrue(tooLong.err().contains("Use a directory with a shorter path"), tooLong.err());
         assertEquals(
                 CliException.NOT_FOUND,
                 CliRun.of("volume", "export", "--store", store, "nothing", "--nbd", "s")

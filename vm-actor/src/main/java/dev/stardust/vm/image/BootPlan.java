@@ -154,8 +154,9 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
                         ? new KernelFile(found.kernel().version(), own.file(), own.unpacked())
                         : own;
             } catch (BadKernelException e) {
+                String path = found.kernel().kernel().toString();
                 notes.add("the image's own kernel " + found.kernel().version() + " cannot be booted: "
-                        + e.getMessage().replace(found.kernel().kernel().toString(), "it"));
+                        + e.getMessage().replace(path + ": ", "").replace(path, "it"));
                 return null;
             }
         }
