@@ -1,9 +1,10 @@
 /*
- * The guest as an enemy of its VMM: random accesses to the registers of every virtio device and to ports, and queues
- * whose descriptors, rings and buffers are wrong in every way that comes to mind and change while a device reads them.
+ * Fuzzes the VMM from inside the test guest. It makes random accesses to I/O ports and to the registers of every
+ * virtio device. It also submits invalid descriptors, rings and buffers, and changes them while the device reads them.
  *
- * The guest must live to tell of it: what a device may write lies in an arena of that device, or reaches beyond RAM,
- * which the VMM has to find out before it writes anything. So a page of the guest that changes is a fault of the VMM.
+ * The guest must survive to report the result. Every device-writable buffer therefore lies in that device's arena or
+ * extends beyond RAM, which the VMM must detect before it writes anything. A change to any other guest page is a VMM
+ * bug.
  */
 #include "guest.h"
 

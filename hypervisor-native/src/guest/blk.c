@@ -1,4 +1,7 @@
-/* A driver of virtio-blk (virtio 1.2, section 5.2): one queue, a fixed chain a slot. */
+/*
+ * The test guest's virtio-blk driver (virtio 1.2, section 5.2). It uses one queue with a fixed descriptor chain per
+ * slot.
+ */
 #include "guest.h"
 
 enum { ACKNOWLEDGE = 1, DRIVER = 2, DRIVER_OK = 4, FEATURES_OK = 8 };

@@ -1,4 +1,4 @@
-/* The interrupt controllers and the LAPIC timer, all programmed from user mode. */
+/* Programs the test guest's interrupt controllers and LAPIC timer from user mode. */
 #include "guest.h"
 
 enum { TIMER_VECTOR = 0x40, DISK_VECTOR = DISK_MESSAGE_DATA, SPURIOUS_VECTOR = 0xff };

@@ -1,7 +1,7 @@
 /*
- * Work on the disk: once, the SHA-256 of all of it; then 4 KiB blocks of its tail are written, each time with new
- * content, and blocks written before are read back and checked. Requests are only submitted here and collected later:
- * a slow disk does not hold up the other work.
+ * The test guest's disk workload. It computes the SHA-256 of the whole disk once. It then keeps writing new content to
+ * 4 KiB blocks at the end of the disk, and reads earlier blocks back to verify them. Requests are asynchronous, so a
+ * slow disk does not delay the other workloads.
  */
 #include "guest.h"
 

@@ -1,14 +1,15 @@
 /*
- * Everything that runs in kernel mode (CPL0): the entry, the interrupt handlers and the idle trap.
+ * The test guest's kernel-mode (CPL0) code: the entry points, the interrupt handlers and the idle trap.
  *
- * A KVM without hardware support executes user mode natively and emulates kernel mode instruction by instruction,
- * so the guest enters user mode at once and does all its work there, with interrupts on and port I/O allowed by the
- * bitmap in the TSS and by IOPL 3: such a KVM's iretq drops the latter, and QEMU, which emulates the CPU, forgets the
- * bitmap where KVM restores the TSS as the busy one that it is.
- * Code here stays plain (no SSE, no locked instructions) and short.
+ * A KVM without hardware support runs user mode natively but emulates kernel mode instruction by instruction. The
+ * guest therefore switches to user mode immediately and does all its work there, with interrupts enabled. Keep the
+ * code here short and simple (no SSE, no locked instructions).
  *
- * Two ways in: _start is the 64-bit entry, as of Linux; pvh_start is the PVH entry (32-bit, an ELF note tells its
- * address). Our VMM knows both, QEMU the second.
+ * Port I/O is allowed both by the TSS bitmap and by IOPL 3, because either can be lost. Such a KVM's iretq drops the
+ * IOPL, and QEMU's CPU emulation ignores the bitmap when KVM restores the TSS as busy.
+ *
+ * There are two entry points. _start is the Linux-style 64-bit entry. pvh_start is the 32-bit PVH entry, whose address
+ * is in an ELF note. Our VMM supports both, and QEMU uses the second.
  */
 	.file	"entry.S"		/* else the object's temporary name gets into the image */
 	.set	KCODE, 0x10		/* the selectors of the loader's own GDT, kept */

@@ -9,7 +9,7 @@
  *	0x00200000  image: code, data, page tables, stacks, disk queue and buffers
  *	0x00800000  page tables of what is above 4 GiB
  *		    generation table of the disk blocks, 4 bytes a block
- *		    fill, fill_mib, written once; goes on above 4 GiB
+ *		    fill, fill_mib, written once; continues above 4 GiB
  *	end of RAM  working set, ws_mib, rewritten for ever
  *	0xd0000000  virtio-mmio devices (addresses come by the command line); those of PCI lie where the firmware put them
  *	0xfec00000  IOAPIC

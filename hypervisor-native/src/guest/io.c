@@ -1,4 +1,4 @@
-/* The serial port, and the few functions of a C library that gcc takes for granted. */
+/* The test guest's serial output, and the few C library functions that gcc requires. */
 #include "guest.h"
 
 void *memset(void *to, int value, size_t n)

@@ -1,4 +1,4 @@
-/* Start, the loop of work and sleep, the heartbeat. */
+/* The test guest's start-up code, main loop and heartbeat output. */
 #include "guest.h"
 
 extern uint64_t boot_params, boot_pvh, fault_vector, fault_error, fault_rip, fault_cr2;

@@ -1,6 +1,7 @@
 /*
- * Work on memory: a working set rewritten at a given rate, each page checked before, and all pages checked in turn. The
- * working set is where RAM ends, so that all of it is known to be there, above 4 GiB too.
+ * The test guest's memory workload. It rewrites a working set at a given rate, verifies each page before rewriting it,
+ * and also verifies all pages in rotation. The working set lies at the end of RAM, which proves that all RAM is
+ * present, including the part above 4 GiB.
  */
 #include "guest.h"
 

@@ -1,4 +1,7 @@
-/* The command line: key=value words, numbers decimal, unknown keys left alone (Linux has some of them too). */
+/*
+ * Parses the test guest's command line: key=value arguments with decimal numbers. Unknown keys, such as those meant
+ * for Linux, are ignored.
+ */
 #include "guest.h"
 
 struct options options = {

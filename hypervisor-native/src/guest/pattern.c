@@ -1,6 +1,7 @@
 /*
- * A pattern is random_pct per cent of xorshift64 output, the rest zero, keyed by (seed, area, index, version): a page
- * that is old, from another place or from another guest does not pass for the right one.
+ * Generates and verifies test data. random_pct percent of a pattern is xorshift64 output, and the rest is zero. The
+ * seed, area, index and version determine the content, so a page that is stale, misplaced or from another guest fails
+ * verification.
  */
 #include "guest.h"
 

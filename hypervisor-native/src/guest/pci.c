@@ -1,6 +1,6 @@
 /*
- * Virtio devices on PCI (virtio 1.2, section 4.1): bus 0 alone, where the firmware gave them addresses. They interrupt by
- * messages (MSI-X), which need neither routing nor acknowledgement at the device.
+ * The test guest's virtio PCI transport (virtio 1.2, section 4.1). It scans only bus 0 and uses the addresses that the
+ * firmware assigned. Interrupts use MSI-X, which needs neither routing nor acknowledgement at the device.
  */
 #include "guest.h"
 

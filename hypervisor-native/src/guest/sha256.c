@@ -1,4 +1,4 @@
-/* SHA-256 (FIPS 180-4), portable and by the SHA extensions; both are checked at start. */
+/* SHA-256 (FIPS 180-4) in portable C and with the x86 SHA extensions. Both versions are tested at start-up. */
 #include "guest.h"
 #include <cpuid.h>
 #include <immintrin.h>

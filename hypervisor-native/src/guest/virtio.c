@@ -1,4 +1,4 @@
-/* The registers of virtio devices on the memory bus (virtio 1.2, section 4.2.2). */
+/* The test guest's virtio-mmio transport (virtio 1.2, section 4.2.2). */
 #include "guest.h"
 
 enum { MAGIC = 0x00, VERSION = 0x04, DEVICE_ID = 0x08, DEVICE_FEATURES = 0x10, DEVICE_FEATURES_SEL = 0x14,

@@ -1,5 +1,5 @@
 #!/bin/sh
-# build.sh OUT: builds what tells whether this host's KVM can run Linux.
+# build.sh OUT: builds the probe guest, which tests whether this host's KVM can run Linux.
 set -eu
 # Made anew, it would have every module compiled anew.
 if [ -e "$1" ] && [ -z "$(find "$(dirname "$0")" -type f -newer "$1")" ]; then exit 0; fi

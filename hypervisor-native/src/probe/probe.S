@@ -1,5 +1,8 @@
-/* Does in kernel mode what every Linux for x86-64 does and what a KVM that emulates kernel code may not know, prints "ok" on
-   the serial port and asks for a reset. Entered in long mode, interrupts off, RAM mapped from 0 on. */
+/*
+ * A guest that tests whether this host's KVM can run Linux. It executes kernel-mode instructions that every x86-64
+ * Linux needs and that a KVM which emulates kernel code may lack. It then prints "ok" on the serial port and requests
+ * a reset. It starts in long mode, with interrupts off and RAM mapped from address 0.
+ */
 .globl _start
 _start:
         mov $stack, %rsp

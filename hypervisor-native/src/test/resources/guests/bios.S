@@ -1,4 +1,7 @@
-/* A BIOS of 64 KiB that writes "ROrLQEMUT" to the serial port, a letter for each thing that it finds in order, and resets. */
+/*
+ * A 64 KiB test BIOS. It prints one letter of "ROrLQEMUT" on the serial port for each check that passes, and then
+ * resets.
+ */
         .code16
         .globl _start
 _start:

@@ -1,4 +1,4 @@
-/* A CD's boot image: tells by the BIOS what it reads from the CD by the BIOS, and reboots by way of the BIOS. */
+/* A CD boot image that uses BIOS calls to read data from the CD, print it and reboot. */
         .code16
         .globl _start
 _start:

@@ -1,4 +1,4 @@
-/* Counts at 2 MiB for ever and never leaves the guest. */
+/* Increments a counter at address 2 MiB forever, without causing a VM exit. */
 .globl _start
 _start:
         incq 0x200000

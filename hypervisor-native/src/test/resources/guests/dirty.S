@@ -1,4 +1,4 @@
-/* Writes its round into each of 64 pages from 3 MiB, one after the other, and counts rounds at 2 MiB. */
+/* Repeatedly writes the round number to 64 pages starting at 3 MiB. The round counter is at 2 MiB. */
 .globl _start
 _start:
         xor %ecx, %ecx

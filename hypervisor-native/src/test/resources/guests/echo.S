@@ -1,6 +1,6 @@
 /*
- * Exits all the time: writes a byte to a port, reads another, does a string write and an MMIO read that nobody answers.
- * Stops with a reset if an answer is wrong. Counts rounds at 2 MiB.
+ * Causes VM exits in a loop: a port write, a port read, a string write and an MMIO read of an unmapped address. It
+ * resets if a read returns a wrong value. The round counter is at 2 MiB.
  */
 .globl _start
 _start:

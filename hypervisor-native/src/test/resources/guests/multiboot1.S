@@ -1,7 +1,7 @@
 /*
- * Prints what a Multiboot 1 loader told it: magic, flags, KiB above 1 MiB, command line, loader; of each module its
- * text, its address within the page, its bytes; the KiB of RAM by the memory map; a word of its bss. Then it asks for a
- * reset. FLAGS are those of its header.
+ * Prints the boot information from a Multiboot 1 loader: magic, flags, KiB above 1 MiB, command line and loader name;
+ * each module's string, page offset and content; and the KiB of RAM in the memory map. It then prints a word of its
+ * bss and requests a reset. FLAGS sets the header flags.
  */
 .code32
 .globl _start

@@ -1,7 +1,8 @@
 /*
- * Prints what a Multiboot 2 loader told it: the magic; of each tag its type, then texts, for a module also its address
- * within the page and its bytes, the KiB above 1 MiB, the KiB of RAM by the memory map, the load address; at last
- * whether the tags end where the total size says, and asks for a reset. It lies anywhere. TAGS are more header tags.
+ * Prints the boot information from a Multiboot 2 loader: the magic, and each tag's type and content (strings, a
+ * module's page offset and bytes, the KiB above 1 MiB, the KiB of RAM in the memory map, the load address). It then
+ * prints whether the tags match the total size, and requests a reset. The code is position-independent. TAGS adds
+ * header tags.
  */
 .code32
 .globl _start

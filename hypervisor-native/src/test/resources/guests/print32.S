@@ -1,4 +1,7 @@
-/* For 32-bit guests, wherever they lie: prints on COM1; end asks for a reset. EBX, ECX, EDI and EBP are kept. */
+/*
+ * Position-independent routines for 32-bit guests that print on COM1. "end" requests a reset. EBX, ECX, EDI and EBP
+ * are preserved.
+ */
 
 /* A line of EAX in hexadecimal. */
 print_hex:

@@ -1,6 +1,7 @@
 /*
- * Sleeps in hlt, woken each millisecond by the local APIC's timer. At 2 MiB: interrupts taken, wake-ups, and an exact
- * sum of a page that is rewritten at every wake-up. Resets when the page is not as it was left.
+ * Sleeps in hlt and is woken every millisecond by the local APIC timer. It stores the interrupt count, the wake-up
+ * count and the sum of a page at 2 MiB. It rewrites that page on every wake-up, and resets if the page has changed
+ * unexpectedly.
  */
 .set IDT, 0x110000
 .set PAGE, 0x300000

@@ -1,4 +1,4 @@
-/* A CD's boot image: asks, tells by the BIOS what is typed until Enter, and reboots by way of the BIOS. */
+/* A CD boot image that uses BIOS calls to print a prompt, echo input until Enter, and reboot. */
         .code16
         .globl _start
 _start:

@@ -3,18 +3,18 @@ package dev.stardust.hypervisor.boot;
 import java.util.List;
 
 /**
- * ACPI tables as bytes, with what has to be changed in them when they get another place. Offsets are bytes from the start
- * of {@code tables}.
+ * Serialized ACPI tables, with the relocation data needed to move them to another address. Offsets are bytes from the
+ * start of {@code tables}.
  *
- * @param tables all tables but the root pointer, one after the other
+ * @param tables all tables except the root pointer, concatenated
  * @param rsdp the root pointer
- * @param pointers where the tables point to each other
- * @param pointing the tables that have pointers, whose checksums depend on the place
+ * @param pointers the positions of the pointers between tables
+ * @param pointing the tables that contain pointers, whose checksums depend on the address
  */
 record AcpiImage(byte[] tables, byte[] rsdp, List<Pointer> pointers, List<Range> pointing) {
-    /** A little-endian address in a table. */
+    /** The position of a little-endian address within the ACPI tables. */
     record Pointer(int offset, int bytes) {}
 
-    /** A whole table. */
+    /** The position and size of one ACPI table. */
     record Range(int offset, int bytes) {}
 }

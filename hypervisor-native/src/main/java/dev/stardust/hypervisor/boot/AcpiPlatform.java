@@ -3,15 +3,15 @@ package dev.stardust.hypervisor.boot;
 import java.util.List;
 
 /**
- * What the ACPI tables tell of a machine, besides the serial port, the power controller and the panic port, which are at
- * their fixed ports in every machine.
+ * The variable part of the hardware that the ACPI tables describe. The serial port, the power controller and the panic
+ * port are omitted, because they have fixed ports in every machine.
  *
- * @param vcpus vCPUs that the machine starts with; their APIC ids are 0 and up
- * @param maxVcpus vCPUs that it may get, 1 to {@value #MAX_VCPUS}
+ * @param vcpus the initial number of vCPUs; their APIC ids start at 0
+ * @param maxVcpus the maximum number of vCPUs, 1 to {@value #MAX_VCPUS}
  * @param virtio the virtio-mmio devices in order
- * @param eventGsi the interrupt of the power controller's events
- * @param legacy whether a PC's interrupt controllers and timer (8259, 8254) are in use, and the registers that ACPI has with
- *     them ({@link dev.stardust.hypervisor.platform.PmRegisters})
+ * @param eventGsi the interrupt for the power controller's events
+ * @param legacy whether the machine uses the PC interrupt controllers and timer (8259, 8254) and the fixed ACPI
+ *     registers ({@link dev.stardust.hypervisor.platform.PmRegisters})
  */
 public record AcpiPlatform(int vcpus, int maxVcpus, List<VirtioSlot> virtio, int eventGsi, boolean legacy) {
     /** Most vCPUs: APIC ids of 8 bits, one of which is the IOAPIC's and one the broadcast. */
@@ -30,7 +30,7 @@ public record AcpiPlatform(int vcpus, int maxVcpus, List<VirtioSlot> virtio, int
         virtio = List.copyOf(virtio);
         if (vcpus < 1 || vcpus > maxVcpus || maxVcpus > MAX_VCPUS) {
             throw new IllegalArgumentException(
-                    vcpus + " vCPUs of at most " + maxVcpus + "; ACPI takes 1 to " + MAX_VCPUS);
+                    "invalid vCPU count " + vcpus + " with a maximum of " + maxVcpus + ": the ACPI tables support 1 to " + MAX_VCPUS);
         }
     }
 }

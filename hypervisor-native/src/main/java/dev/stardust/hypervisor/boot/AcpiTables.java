@@ -8,9 +8,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The ACPI tables of a machine (ACPI specification 6.5, chapter 5.2): RSDP, XSDT, FADT, MADT and DSDT, and where it has
- * fixed ACPI hardware a FACS. Without a BIOS they lie from 0xe0000 on, where guests look for the RSDP and the memory map has
- * no RAM.
+ * Generates a machine's ACPI tables (ACPI specification 6.5, chapter 5.2): RSDP, XSDT, FADT, MADT, DSDT and, with fixed
+ * ACPI hardware, a FACS. Without a BIOS they are placed at 0xe0000, a reserved area where guests search for the RSDP.
  */
 public final class AcpiTables {
     private static final int START = 0xe0000;
@@ -60,8 +59,7 @@ public final class AcpiTables {
         int tablesAt = START + padded(RSDP_SIZE);
         AcpiImage image = image(platform, tablesAt);
         if (tablesAt + image.tables().length > END) {
-            throw new BootException("the ACPI tables take more than the " + (END - START)
-                    + " bytes there are for them; give the machine fewer devices or vCPUs");
+            throw new BootException("the ACPI tables exceed the " + (END - START) + " bytes reserved for them. Use fewer devices or vCPUs");
         }
         memory.write(tablesAt, image.tables());
         memory.write(START, image.rsdp());
@@ -69,9 +67,9 @@ public final class AcpiTables {
     }
 
     /**
-     * The tables for a place in memory.
+     * Generates the tables for a given address.
      *
-     * @param base guest-physical address of the first, or 0 if who places them adds it to all pointers
+     * @param base the guest-physical address of the first table, or 0 if the loader relocates the pointers
      */
     static AcpiImage image(AcpiPlatform platform, int base) {
         byte[] facs = platform.legacy() ? facs() : new byte[0];
@@ -117,7 +115,7 @@ public final class AcpiTables {
         return table("XSDT", 1, out.putLong(fadt).putLong(madt).array());
     }
 
-    /** What firmware and guest share: nothing that either of ours uses, but where fixed hardware is it must be there. */
+    /** Neither our firmware nor our guests use the FACS, but ACPI requires it with fixed hardware. */
     private static byte[] facs() {
         ByteBuffer out = ByteBuffer.allocate(FACS_SIZE).order(ByteOrder.LITTLE_ENDIAN);
         return out.put(ascii("FACS"))
@@ -159,7 +157,7 @@ public final class AcpiTables {
         return out.array();
     }
 
-    /** What makes the sum of all bytes zero; the place it goes to must be zero. */
+    /** Returns the byte that makes the sum zero. The checksum field must still be zero. */
     private static byte checksum(byte[] bytes, int length) {
         int sum = 0;
         for (int i = 0; i < length; i++) {

@@ -6,9 +6,9 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Encodes the few terms of ACPI Machine Language that our tables are made of (ACPI specification 6.5, chapter 20; the
- * resource descriptors chapter 6.4). Each method gives the bytes of one term. A name is a path of segments of one to four
- * characters, separated by dots, after {@code \} when it starts at the root.
+ * Encodes the subset of ACPI Machine Language (AML) that our tables use (ACPI specification 6.5, chapter 20; resource
+ * descriptors in chapter 6.4). Each method returns the bytes of one term. A name is a dot-separated path of segments of
+ * one to four characters. A leading {@code \} makes it absolute.
  */
 final class Aml {
     private static final int ZERO = 0x00;
@@ -201,7 +201,10 @@ final class Aml {
                 .array();
     }
 
-    /** Content after its length, which counts itself. The tables' place keeps it far below the 256 MiB it may have. */
+    /**
+     * Prefixes content with its PkgLength, which includes the length field. Our tables stay far below the limit of 256
+     * MiB.
+     */
     private static byte[] sized(byte[]... parts) {
         byte[] content = concat(parts);
         for (int width = 1; ; width++) {

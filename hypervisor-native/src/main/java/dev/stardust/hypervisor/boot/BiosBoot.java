@@ -14,10 +14,10 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * A PC's BIOS, which finds by itself what to boot: the vCPU starts at the reset vector in the ROM. A copy of the ROM is in
- * RAM, up to 1 MiB, where the BIOS writes to itself: a PC copies it when its chip set is told to, and SeaBIOS goes on where
- * it finds none to tell ({@code src/fw/shadow.c}). What the machine has it reads from the firmware configuration device, as
- * SeaBIOS does.
+ * Boots a machine from a PC BIOS, which then finds a boot device. The vCPU starts at the reset vector in the ROM. The
+ * ROM is also copied to the RAM just below 1 MiB, because the BIOS modifies itself there. A real chipset makes this
+ * copy on request, and SeaBIOS continues without it if it finds no chipset ({@code src/fw/shadow.c}). The BIOS reads
+ * the machine's configuration from the firmware configuration device (fw_cfg).
  */
 public final class BiosBoot {
     private static final int LOW_END = 0x100000;
@@ -32,22 +32,22 @@ public final class BiosBoot {
     static EntryState load(BootFile rom, BootSpec spec, BootTarget target) {
         BiosRom.check(rom);
         if (spec.initrd() != null || !spec.commandLine().isEmpty()) {
-            throw new BootException(rom.name() + " takes no initrd and no command line: what it boots has its own");
+            throw new BootException(rom.name() + " is a BIOS image, which accepts no initrd or kernel command line. Set them in the guest's" + " boot loader instead");
         }
         GuestMemory memory = target.memory();
         if (memory.lowBytes() <= LOW_END) {
-            throw new BootException("the machine has no memory above the first MiB, where a BIOS puts its tables");
+            throw new BootException("the VM has no memory above the first MiB, where the BIOS stores its tables. Give the VM" + " more memory");
         }
         rom.copyTo(memory, LOW_END - rom.sizeBytes(), 0, rom.sizeBytes());
         return new Reset();
     }
 
     /**
-     * What the BIOS is told, as files of the firmware configuration device.
+     * Returns the files that the BIOS reads from the firmware configuration device.
      *
      * @param memory the machine's RAM
-     * @param reserved addresses below the ROM that are not the guest's, up to the ROM's start
-     * @param bootOrder the devices that may have something to boot, the first one first
+     * @param reserved the range below the ROM that the guest must not use
+     * @param bootOrder the boot devices, in order of priority
      */
     public static SortedMap<String, byte[]> files(
             AcpiPlatform platform, GuestMemory memory, MemoryRange reserved, List<VirtioSlot> bootOrder) {
@@ -64,14 +64,10 @@ public final class BiosBoot {
         return files;
     }
 
-    /**
-     * A range of guest-physical addresses.
-     *
-     * @param start its first
-     */
+    /** A range of guest-physical addresses. */
     public record MemoryRange(long start, long sizeBytes) {}
 
-    /** RAM with all that it has below 1 MiB: SeaBIOS itself takes out of it what is not to be used there and what it keeps. */
+    /** Reports all RAM below 1 MiB as usable, because SeaBIOS itself reserves the areas that it needs. */
     private static byte[] memoryMap(GuestMemory memory, MemoryRange reserved) {
         List<MemoryRegion> regions = memory.regions();
         ByteBuffer map =

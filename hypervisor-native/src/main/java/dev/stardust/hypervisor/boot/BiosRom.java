@@ -7,14 +7,14 @@ import java.nio.file.Path;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * The ROM chip of a PC: it ends at 4 GiB. The image is a copy, so that no change of its file harms a guest. It belongs to
- * whoever opened it.
+ * A BIOS ROM image, mapped so that it ends at 4 GiB in the guest. It is a copy, so later changes to the file cannot
+ * affect the guest. The caller that opens it must close it.
  */
 public final class BiosRom implements AutoCloseable {
     /** Where the ROM ends, guest-physical. */
     public static final long END = 1L << 32;
 
-    /** Below the largest ROM are KVM's own pages. */
+    /** The pages that KVM reserves lie directly below a ROM of this size. */
     static final int MAX_BYTES = 256 << 10;
 
     private static final int UNIT_BYTES = 64 << 10;
@@ -60,7 +60,7 @@ public final class BiosRom implements AutoCloseable {
         long size = file.sizeBytes();
         if (size == 0 || size > MAX_BYTES || size % UNIT_BYTES != 0) {
             throw new BootException(
-                    file.name() + " has " + size + " bytes; the image of a BIOS has 64, 128, 192 or 256 KiB");
+                    file.name() + " has " + size + " bytes, but a BIOS image must have 64, 128, 192 or 256 KiB");
         }
     }
 

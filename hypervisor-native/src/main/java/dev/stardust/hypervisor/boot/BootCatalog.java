@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The boot catalog of a CD ("El Torito" Bootable CD-ROM Format Specification 1.0): a validation entry, the default
- * entry, then sections of more entries, 32 bytes each.
+ * Parses the boot catalog of a CD image ("El Torito" Bootable CD-ROM Format Specification 1.0). The catalog consists of
+ * 32-byte entries: a validation entry, the default entry, and sections with more entries.
  */
 public final class BootCatalog {
     private static final String SYSTEM = "EL TORITO SPECIFICATION";
@@ -32,7 +32,7 @@ public final class BootCatalog {
 
     private final List<Entry> entries;
 
-    /** What an entry's image is for. */
+    /** The platform that a CD boot entry targets. */
     public enum Platform {
         X86(0, "x86"),
         POWERPC(1, "PowerPC"),
@@ -63,7 +63,7 @@ public final class BootCatalog {
         }
     }
 
-    /** What the BIOS would pretend that an entry's image is. */
+    /** The type of drive that the BIOS must emulate for a CD boot entry. */
     public enum Media {
         NO_EMULATION("no emulation"),
         FLOPPY_1200("1.2 MB floppy"),
@@ -96,13 +96,13 @@ public final class BootCatalog {
     }
 
     /**
-     * Something that can be booted.
+     * One boot image in a CD's boot catalog.
      *
-     * @param bootable whether the catalog says that it can
+     * @param bootable whether the catalog marks it as bootable
      * @param loadSegment the real-mode segment that the BIOS loads it to
-     * @param systemType the partition type of an emulated disk, else 0
-     * @param sectors 512-byte sectors that the BIOS loads at first
-     * @param lba 2048-byte sector of the CD where it starts
+     * @param systemType the partition type of an emulated disk, otherwise 0
+     * @param sectors the number of 512-byte sectors that the BIOS loads initially
+     * @param lba the 2048-byte CD sector where the image starts
      */
     public record Entry(
             boolean bootable, Media media, Platform platform, int loadSegment, int systemType, int sectors, long lba) {}
@@ -160,7 +160,7 @@ public final class BootCatalog {
             boolean more = (entry.get(1) & MORE) != 0;
             while (more) {
                 ByteBuffer extension = reader.next();
-                image.check(extension.get(0) == EXTENSION, "has a boot catalog without the extension it announces");
+                image.check(extension.get(0) == EXTENSION, "has a damaged boot catalog: an expected extension entry is missing");
                 more = (extension.get(1) & MORE) != 0;
             }
         }
@@ -170,7 +170,7 @@ public final class BootCatalog {
         int bootable = Byte.toUnsignedInt(in.get(0));
         image.check(
                 bootable == BOOTABLE || bootable == 0,
-                "has a boot catalog with an entry that begins with 0x" + Integer.toHexString(bootable));
+                "has a damaged boot catalog: an entry begins with 0x" + Integer.toHexString(bootable));
         int segment = Short.toUnsignedInt(in.getShort(2));
         return new Entry(
                 bootable == BOOTABLE,
@@ -182,7 +182,7 @@ public final class BootCatalog {
                 Integer.toUnsignedLong(in.getInt(8)));
     }
 
-    /** Gives the catalog's entries one after the other, a sector read at a time. */
+    /** Iterates over the entries of a boot catalog, reading one sector at a time. */
     private static final class Reader {
         private final IsoImage image;
         private final long start;
@@ -215,17 +215,17 @@ public final class BootCatalog {
     }
 
     /**
-     * Refuses an image that a BIOS could not start, or only with an emulated disk. BIOSes start the default entry.
+     * Checks that a BIOS can boot the image's default entry without disk emulation.
      *
-     * @throws BootException telling why
+     * @throws BootException if it cannot
      */
     public static void checkForBios(IsoImage image) {
         Optional<BootCatalog> catalog = read(image);
-        image.check(catalog.isPresent(), "has no boot catalog, so a BIOS finds nothing to start in it");
+        image.check(catalog.isPresent(), "has no boot catalog, so a BIOS cannot boot it");
         Entry first = catalog.orElseThrow().entries.get(0);
         image.check(
                 first.platform() == Platform.X86,
-                "has a default boot entry for " + first.platform() + ", which a BIOS does not start");
+                "has a default boot entry for " + first.platform() + ", which a BIOS cannot boot");
         load(image, first);
     }
 
@@ -238,9 +238,8 @@ public final class BootCatalog {
         image.check(entry.bootable(), "has a boot entry at sector " + entry.lba() + " that is marked as not bootable");
         image.check(
                 entry.media() == Media.NO_EMULATION,
-                "has a boot entry that needs an emulated " + entry.media()
-                        + "; only entries without emulation are booted");
-        image.check(entry.sectors() > 0, "has a boot entry of no sectors");
+                "has a boot entry that needs an emulated " + entry.media() + ". Only no-emulation boot entries are supported");
+        image.check(entry.sectors() > 0, "has an empty boot entry (0 sectors)");
         return image.bytes(entry.lba() * IsoImage.SECTOR_BYTES, entry.sectors() * VIRTUAL_SECTOR_BYTES)
                 .array();
     }

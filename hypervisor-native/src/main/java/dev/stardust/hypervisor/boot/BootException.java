@@ -1,6 +1,9 @@
 package dev.stardust.hypervisor.boot;
 
-/** A kernel or command line that this machine cannot start; the message tells the user what is wrong with it. */
+/**
+ * Thrown when a kernel, ISO image or kernel command line cannot be booted. The message explains the problem to the
+ * user.
+ */
 public final class BootException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -16,7 +16,10 @@ import java.nio.file.Path;
 import org.agrona.BufferUtil;
 import org.agrona.concurrent.UnsafeBuffer;
 
-/** A file to boot from. Every read is checked; what goes to guest RAM is read straight into it. */
+/**
+ * An open kernel, initrd, module or BIOS file. Reads are bounds-checked, and data for the guest is read directly into
+ * guest RAM.
+ */
 final class BootFile implements AutoCloseable {
     private static final int SEEK_END = 2;
 
@@ -24,9 +27,9 @@ final class BootFile implements AutoCloseable {
     private final Source source;
     private final long sizeBytes;
 
-    /** An open file. */
+    /** Positional read access to an open file. */
     private interface Source {
-        /** Gives how many bytes it read, 0 at the end. */
+        /** Returns the number of bytes read, or 0 at the end of the file. */
         long read(long offset, long length, long to) throws IOException;
 
         default void close() {}
@@ -48,7 +51,7 @@ final class BootFile implements AutoCloseable {
         }
     }
 
-    /** On other systems, where QEMU loads kernels and only their headers are read here. */
+    /** Reads a boot file on hosts other than Linux, where QEMU loads the kernel and only its headers are read here. */
     private record Reopened(Path path) implements Source {
         @Override
         public long read(long offset, long length, long to) throws IOException {
@@ -97,7 +100,7 @@ final class BootFile implements AutoCloseable {
         }
     }
 
-    /** What error texts call it: what it is and where. */
+    /** Returns the file's role and path, for error messages. */
     String name() {
         return name;
     }
@@ -155,7 +158,7 @@ final class BootFile implements AutoCloseable {
     }
 
     private BootException cutShort() {
-        return new BootException(name + " is cut short");
+        return new BootException(name + " is truncated. Download or copy the file again");
     }
 
     @Override

@@ -3,15 +3,15 @@ package dev.stardust.hypervisor.boot;
 import dev.stardust.hypervisor.boot.BootSpec.Protocol;
 import java.nio.file.Path;
 
-/** Puts a kernel with all it is handed into a machine's memory. */
+/** Loads a kernel into a machine's memory, together with its initrd, modules and command line. */
 public final class BootLoader {
     private BootLoader() {}
 
     /**
-     * Loads a kernel, or a BIOS, by the protocol that the spec names or, for {@link Protocol#AUTO}, by the file's own.
+     * Loads a kernel or BIOS with the spec's boot protocol. {@link Protocol#AUTO} detects the protocol from the file.
      *
-     * @return the registers that vCPU 0 starts with
-     * @throws BootException if a file cannot be read, is not of the protocol, or does not fit the memory
+     * @return the initial registers of vCPU 0
+     * @throws BootException if a file cannot be read, does not support the protocol, or does not fit in memory
      */
     public static EntryState load(BootSpec spec, BootTarget target) {
         try (BootFile kernel = BootFile.open("kernel", spec.kernel())) {
@@ -28,7 +28,7 @@ public final class BootLoader {
                         case BIOS -> BiosBoot.load(kernel, spec, target);
                     };
             if (spec.protocol() != Protocol.BIOS) {
-                ResetVector.write(target.memory()); // a BIOS has one of its own
+                ResetVector.write(target.memory()); // A BIOS has its own reset vector.
             }
             return entry;
         }
@@ -42,17 +42,15 @@ public final class BootLoader {
             return MultibootBoot.load(kernel, spec, target);
         }
         if (!Elf64.isOne(kernel)) {
-            throw new BootException(kernel.name()
-                    + " is no kernel that this machine knows: it takes a Linux bzImage (vmlinuz) or a 64-bit ELF file"
-                    + " (vmlinux), or a file with a Multiboot header");
+            throw new BootException(kernel.name() + " has an unsupported format. Use a Linux bzImage (vmlinuz), a 64-bit ELF file (vmlinux) or" + " a file with a Multiboot header");
         }
         Elf64 elf = Elf64.parse(kernel);
-        // A bare kernel starts sooner in long mode: it has less to do before it runs.
+        // A bare kernel starts faster in long mode, because it has less to set up.
         boolean isPvh = PvhBoot.hasEntry(elf) && !CommandLine.isBare(elf);
         return isPvh ? PvhBoot.load(elf, spec, target) : Elf64Boot.load(elf, spec, target);
     }
 
-    /** Refuses a kernel that takes no modules, by a {@link BootException}. */
+    /** Throws a {@link BootException} unless the kernel accepts Multiboot modules. */
     public static void requireTakesModules(Path file) {
         try (BootFile kernel = BootFile.open("kernel", file)) {
             requireTakesModules(kernel);
@@ -61,7 +59,7 @@ public final class BootLoader {
 
     private static void requireTakesModules(BootFile kernel) {
         if (!MultibootKernel.isOne(kernel)) {
-            throw new BootException(kernel.name() + " has no Multiboot header, so it takes no modules");
+            throw new BootException(kernel.name() + " has no Multiboot header, so it cannot load modules");
         }
     }
 }

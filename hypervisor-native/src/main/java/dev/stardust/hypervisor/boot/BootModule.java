@@ -3,9 +3,9 @@ package dev.stardust.hypervisor.boot;
 import java.nio.file.Path;
 
 /**
- * A file that a Multiboot kernel finds in memory when it starts.
+ * A Multiboot module: a file that is loaded into memory for the kernel.
  *
  * @param path the file
- * @param commandLine what the kernel is told about it, printable ASCII; usually its name and arguments
+ * @param commandLine the string passed with the module, in printable ASCII; usually its name and arguments
  */
 public record BootModule(Path path, String commandLine) {}

@@ -5,8 +5,8 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * Linux's {@code struct boot_params}, the "zero page", at 0x7000 (Documentation/arch/x86/zero-page.rst; the setup header
- * in boot.rst). What is not named here is zero.
+ * Writes Linux's {@code struct boot_params}, the "zero page", at 0x7000 (Documentation/arch/x86/zero-page.rst; the
+ * setup header is in boot.rst). All other fields are zero.
  */
 final class BootParams {
     static final long ADDRESS = 0x7000;

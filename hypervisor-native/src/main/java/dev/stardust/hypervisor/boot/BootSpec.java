@@ -4,34 +4,35 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * What a machine boots.
+ * The boot configuration of a machine: kernel, initrd, command line and boot protocol.
  *
- * @param kernel the kernel's file, or that of a BIOS
- * @param initrd the initial RAM disk's file, or null
- * @param commandLine the kernel's command line, printable ASCII
- * @param protocol how the kernel is entered
- * @param modules what a Multiboot kernel finds in memory; no other kernel takes any
+ * @param kernel the kernel or BIOS file
+ * @param initrd the initial RAM disk, or null
+ * @param commandLine the kernel command line, in printable ASCII
+ * @param protocol the boot protocol
+ * @param modules the Multiboot modules; must be empty for other kernels
  */
 public record BootSpec(Path kernel, Path initrd, String commandLine, Protocol protocol, List<BootModule> modules) {
     public BootSpec {
         modules = List.copyOf(modules);
     }
 
-    /** What a machine boots without modules. */
+    /** Creates a boot configuration without modules. */
     public BootSpec(Path kernel, Path initrd, String commandLine, Protocol protocol) {
         this(kernel, initrd, commandLine, protocol, List.of());
     }
 
-    /** A kernel without RAM disk, entered as its file asks for. */
+    /** Returns a configuration without an initrd, with the protocol detected from the kernel. */
     public static BootSpec of(Path kernel, String commandLine) {
         return new BootSpec(kernel, null, commandLine, Protocol.AUTO);
     }
 
-    /** The ways into a kernel. */
+    /** The supported boot protocols. */
     public enum Protocol {
         /**
-         * What the file asks for: a bzImage {@link #LINUX}, a file with a Multiboot header {@link #MULTIBOOT}, an ELF
-         * file with a PVH note {@link #PVH}, any other and a bare kernel (see {@link CommandLine}) {@link #ELF64}.
+         * Detects the protocol from the file: {@link #LINUX} for a bzImage, {@link #MULTIBOOT} for a Multiboot header,
+         * {@link #PVH} for an ELF file with a PVH note, and {@link #ELF64} for other ELF files and bare kernels (see
+         * {@link CommandLine}).
          */
         AUTO,
         /** A bzImage by Linux's 64-bit boot protocol. */

@@ -5,8 +5,9 @@ import dev.stardust.hypervisor.memory.GuestMemory;
 /**
  * The machine that a kernel is loaded into.
  *
- * @param memory its RAM, zeroed but for the ACPI tables; with a BIOS, which brings them there, for all
- * @param rsdpAddress guest-physical address of the ACPI root pointer, 0 for none
- * @param bareWords what a bare kernel gets appended to its command line, see {@link CommandLine}
+ * @param memory its RAM, zeroed except for the ACPI tables; entirely zeroed with a BIOS, which installs the tables
+ *     itself
+ * @param rsdpAddress guest-physical address of the ACPI root pointer, or 0 for none
+ * @param bareWords the arguments appended to a bare kernel's command line; see {@link CommandLine}
  */
 public record BootTarget(GuestMemory memory, long rsdpAddress, String bareWords) {}

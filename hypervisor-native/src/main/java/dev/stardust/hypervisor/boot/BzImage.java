@@ -3,15 +3,15 @@ package dev.stardust.hypervisor.boot;
 import java.nio.ByteBuffer;
 
 /**
- * A bzImage whose header was checked (Linux, Documentation/arch/x86/boot.rst, "The Real-Mode Kernel Header").
+ * A Linux bzImage with a validated header (Linux, Documentation/arch/x86/boot.rst, "The Real-Mode Kernel Header").
  *
  * @param file the image
- * @param header its setup header, from 0x1f1 on, to be copied to the boot parameters
- * @param kernelOffset where the protected-mode kernel starts in the file
- * @param loadAddress where that goes
- * @param memoryBytes RAM that it needs from there on before it reads its memory map
- * @param initrdEnd the first address that an initrd may not reach
- * @param commandLineBytes most bytes of a command line, without its NUL
+ * @param header the setup header, starting at 0x1f1, to be copied to the boot parameters
+ * @param kernelOffset the file offset of the protected-mode kernel
+ * @param loadAddress the address at which that kernel is loaded
+ * @param memoryBytes the RAM that the kernel needs at that address before it reads its memory map
+ * @param initrdEnd the exclusive upper address limit for an initrd
+ * @param commandLineBytes the maximum command line length, without the NUL
  */
 record BzImage(
         BootFile file,
@@ -53,7 +53,7 @@ record BzImage(
     private static final long MAX_ADDRESS = 1L << 32;
     private static final long PAGE = 0x1000;
 
-    /** Whether a file says that it is one. */
+    /** Returns whether the file has the signature of a bzImage. */
     static boolean isOne(BootFile file) {
         if (!file.contains(0, MAX_HEADER_END)) {
             return false;
@@ -74,17 +74,16 @@ record BzImage(
         check(
                 version >= VERSION_2_12,
                 file,
-                "speaks boot protocol " + (version >> 8) + "." + (version & 0xff)
-                        + "; 2.12 is needed, which Linux has since 3.8");
-        check((in.getShort(XLOADFLAGS) & XLF_KERNEL_64) != 0, file, "has no 64-bit entry; give a kernel for x86-64");
-        check((in.get(LOADFLAGS) & LOADED_HIGH) != 0, file, "is a zImage, which loads below 1 MiB");
+                "uses boot protocol " + (version >> 8) + "." + (version & 0xff) + ", but 2.12 or newer is required. Use Linux 3.8 or newer");
+        check((in.getShort(XLOADFLAGS) & XLF_KERNEL_64) != 0, file, "has no 64-bit entry point. Use a kernel for x86-64");
+        check((in.get(LOADFLAGS) & LOADED_HIGH) != 0, file, "is a zImage, which is not supported. Use a bzImage");
         int headerEnd = MAGIC + (in.get(JUMP_OFFSET) & 0xff);
-        check(headerEnd >= MIN_HEADER_END && headerEnd <= MAX_HEADER_END, file, "has a setup header of a wrong size");
+        check(headerEnd >= MIN_HEADER_END && headerEnd <= MAX_HEADER_END, file, "has a setup header with an invalid size");
 
         int sectors = in.get(SETUP_SECTS) & 0xff;
         long offset = (1L + (sectors == 0 ? SECTORS_WHEN_ZERO : sectors)) * SECTOR;
         long kernelBytes = file.sizeBytes() - offset;
-        check(kernelBytes > ENTRY_64, file, "is cut short");
+        check(kernelBytes > ENTRY_64, file, "is truncated. Download or copy the file again");
         // Only Linux itself has a payload; other programs in this format do not always record their size correctly.
         long recordedBytes = in.getInt(PAYLOAD_LENGTH) == 0 ? 0 : (unsigned(in, SYSSIZE) - 1) * PARAGRAPH + 1;
         check(
@@ -110,13 +109,12 @@ record BzImage(
         check(
                 Long.bitCount(alignment) == 1 && alignment >= PAGE,
                 file,
-                "asks for an alignment of " + alignment + " bytes");
+                "requests an invalid alignment of " + alignment + " bytes");
         long preferred = in.getLong(PREF_ADDRESS);
         check(
                 preferred >= Elf64.LOAD_START && preferred < MAX_ADDRESS,
                 file,
-                "wants to load at 0x" + Long.toHexString(preferred) + "; kernels load from 0x"
-                        + Long.toHexString(Elf64.LOAD_START) + " to 4 GiB");
+                "requests the load address 0x" + Long.toHexString(preferred) + ", but kernels must load between 0x" + Long.toHexString(Elf64.LOAD_START) + " and 4 GiB");
         return in.get(RELOCATABLE) == 0 ? preferred : (preferred + alignment - 1) & -alignment;
     }
 

@@ -5,11 +5,11 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
 /**
- * The kernel's command line, NUL-terminated at 0x20000.
+ * Builds the kernel command line and writes it, NUL-terminated, at 0x20000.
  *
- * <p>A kernel that finds devices and clock by itself gets exactly what the user gave. A bare kernel, which has no ACPI
- * parser, asks for more by an ELF note of owner {@code Stardust} and type 1 (no description): the machine appends words
- * that tell of its devices.
+ * <p>A normal kernel gets exactly the user's command line. A "bare" kernel has no ACPI parser and cannot discover its
+ * devices and clock. It identifies itself with an empty ELF note of owner {@code Stardust} and type 1, and gets
+ * additional arguments that describe them.
  */
 final class CommandLine {
     static final long ADDRESS = 0x20000;
@@ -22,12 +22,12 @@ final class CommandLine {
 
     private CommandLine() {}
 
-    /** Whether a kernel says that it is bare. */
+    /** Returns whether the kernel has the ELF note that marks it as bare. */
     static boolean isBare(Elf64 kernel) {
         return kernel.note(BARE_OWNER, BARE_TYPE) != null;
     }
 
-    /** What an ELF kernel is told. */
+    /** Returns the command line for an ELF kernel. */
     static String of(Elf64 kernel, BootSpec spec, BootTarget target) {
         return isBare(kernel) ? (spec.commandLine() + " " + target.bareWords()).strip() : spec.commandLine();
     }
@@ -40,11 +40,10 @@ final class CommandLine {
      */
     static void write(GuestMemory memory, String text, int maxBytes) {
         if (text.length() > maxBytes) {
-            throw new BootException("the command line has " + text.length()
-                    + " bytes with what the machine adds; the kernel takes at most " + maxBytes);
+            throw new BootException("the kernel command line has " + text.length() + " bytes, including the arguments that Stardust adds, but the kernel accepts at most " + maxBytes);
         }
         if (text.chars().anyMatch(c -> c < 0x20 || c > 0x7e)) {
-            throw new BootException("the command line has a character that is not printable ASCII");
+            throw new BootException("the kernel command line contains a character that is not printable ASCII");
         }
         byte[] bytes = text.getBytes(StandardCharsets.US_ASCII);
         memory.write(ADDRESS, Arrays.copyOf(bytes, bytes.length + 1));

@@ -4,7 +4,10 @@ import java.nio.charset.StandardCharsets;
 import java.util.Optional;
 import java.util.function.Function;
 
-/** Reads the files of a boot loader's configuration, which include each other: only so many, and small ones. */
+/**
+ * Reads a boot loader's configuration files from an ISO image. It limits their number and size, because the files can
+ * include each other.
+ */
 final class ConfigFiles {
     private static final int MAX_FILE_BYTES = 1 << 20;
     private static final int MAX_FILES = 64;
@@ -26,9 +29,9 @@ final class ConfigFiles {
     }
 
     /**
-     * Reads a file; none where there is none, as boot loaders go on then.
+     * Reads a file. Returns empty if it is missing, because boot loaders ignore missing includes.
      *
-     * @throws BootException when too many were read already
+     * @throws BootException if too many files were read
      */
     Optional<String> read(String path) {
         Optional<String> text = reader.apply(path);

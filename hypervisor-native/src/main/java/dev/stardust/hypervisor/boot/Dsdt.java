@@ -28,7 +28,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** The content of the DSDT: the devices that a guest cannot find by probing. */
+/** Generates the ACPI DSDT table, which describes the devices that a guest cannot discover by probing. */
 final class Dsdt {
     private static final String POWER_BUTTON = "\\_SB.PWRB";
     private static final int NOTIFY_PRESSED = 0x80;

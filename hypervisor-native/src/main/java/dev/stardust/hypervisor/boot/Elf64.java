@@ -7,8 +7,8 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * A static ELF64 executable for x86-64 (System V ABI, "Object Files"), checked so that its segments can be copied to
- * guest RAM without another look. The file must stay open until that is done.
+ * Parses and validates a static ELF64 executable for x86-64 (System V ABI, "Object Files"). Its segments can then be
+ * copied to guest RAM without further checks. The file must stay open until they are copied.
  */
 public final class Elf64 {
     /** The lowest guest-physical address a kernel may take; what is below belongs to the loader. */
@@ -55,7 +55,7 @@ public final class Elf64 {
         this.file = file;
     }
 
-    /** Whether a file says that it is an ELF file of any kind. */
+    /** Returns whether the file has the ELF signature. */
     static boolean isOne(BootFile file) {
         return file.contains(0, EHDR_SIZE) && file.read(0, Integer.BYTES).getInt(0) == MAGIC;
     }
@@ -83,7 +83,7 @@ public final class Elf64 {
                         + "); link it with -static -no-pie");
         check((in.getShort(52) & 0xffff) == EHDR_SIZE, "has a wrong ELF header size");
         int count = in.getShort(56) & 0xffff;
-        check(count >= 1 && count <= MAX_PHDRS, "has " + count + " program headers; 1 to " + MAX_PHDRS + " are taken");
+        check(count >= 1 && count <= MAX_PHDRS, "has " + count + " program headers, but only 1 to " + MAX_PHDRS + " are supported");
         check((in.getShort(54) & 0xffff) == PHDR_SIZE, "has a wrong program header size");
         long table = in.getLong(32);
         check(
@@ -118,7 +118,7 @@ public final class Elf64 {
                 file.contains(offset, fileBytes),
                 "has " + which + " outside the file: it is truncated or damaged. Download or copy it again.");
         if (type == PT_NOTE) {
-            check(fileBytes <= MAX_NOTE_BYTES, "has " + fileBytes + " bytes of notes");
+            check(fileBytes <= MAX_NOTE_BYTES, "has an ELF note segment that is too large (" + fileBytes + " bytes)");
             notes.addAll(ElfNote.parse(file.name(), file.read(offset, (int) fileBytes), in.getLong(at + 48)));
             return;
         }
@@ -136,7 +136,7 @@ public final class Elf64 {
         }
     }
 
-    /** What error texts call it. */
+    /** Returns the file's name for error messages. */
     String name() {
         return file.name();
     }
@@ -179,8 +179,7 @@ public final class Elf64 {
     void copyTo(GuestMemory memory) {
         check(
                 endAddress() <= memory.lowBytes(),
-                "reaches up to " + (endAddress() >> 20) + " MiB, but memory has only " + (memory.lowBytes() >> 20)
-                        + " MiB");
+                "needs memory up to " + (endAddress() >> 20) + " MiB, but the VM has only " + (memory.lowBytes() >> 20) + " MiB. Give the VM more memory");
         for (Segment segment : segments) {
             file.copyTo(memory, segment.address(), segment.fileOffset(), segment.fileBytes());
         }

@@ -3,8 +3,8 @@ package dev.stardust.hypervisor.boot;
 import dev.stardust.hypervisor.memory.GuestMemory;
 
 /**
- * An ELF64 kernel by its own entry: a vmlinux, which is entered as a bzImage's stub does it (long mode, RSI at the boot
- * parameters), or any other kernel that takes these.
+ * Boots an ELF64 kernel, such as a vmlinux, at its ELF entry point. The entry state is that of Linux's 64-bit boot
+ * protocol: long mode, with RSI pointing to the boot parameters.
  */
 final class Elf64Boot {
     private Elf64Boot() {}

@@ -7,11 +7,11 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A note of an ELF file (System V ABI, "Note Section").
+ * A note in an ELF file (System V ABI, "Note Section").
  *
- * @param owner whose type it is, without its NUL
+ * @param owner the name that defines the note's type, without the NUL
  * @param type the kind of note
- * @param description its content, little-endian
+ * @param description the note's content, little-endian
  */
 record ElfNote(String owner, int type, ByteBuffer description) {
     private static final int HEADER_SIZE = 12;
@@ -33,7 +33,7 @@ record ElfNote(String owner, int type, ByteBuffer description) {
             long bytes = in.getInt(start + 4) & 0xffff_ffffL;
             long description = padded(at + HEADER_SIZE + ownerBytes, pad);
             if (description + bytes > in.capacity()) {
-                throw new BootException(file + " has a note that reaches out of its segment");
+                throw new BootException(file + " has an ELF note that extends beyond its segment");
             }
             notes.add(new ElfNote(
                     owner(in, start + HEADER_SIZE, (int) ownerBytes),

@@ -8,8 +8,9 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * The content of the FADT (ACPI specification 6.5, 5.2.9): which fixed ACPI hardware there is. A machine that a BIOS starts has
- * some, others are hardware-reduced. Offsets count from the table's start.
+ * Generates the ACPI FADT table (ACPI specification 6.5, 5.2.9), which describes the fixed ACPI hardware. A machine
+ * that boots from a BIOS has such hardware, and all others are "hardware-reduced". Offsets are relative to the start of
+ * the table.
  */
 final class Fadt {
     static final int REVISION = 6;
@@ -92,7 +93,7 @@ final class Fadt {
     }
 
     private void ofAll(int dsdt) {
-        out.putInt(DSDT, dsdt); // for who knows the first revision only, SeaBIOS among them
+        out.putInt(DSDT, dsdt); // For readers that support only revision 1, such as SeaBIOS.
         out.putShort(BOOT_ARCH, (short) (BOOT_NO_VGA | BOOT_NO_CMOS_CLOCK));
         out.putInt(FLAGS, FLAGS_OF_ALL);
         putPort(RESET_REGISTER, PowerController.BASE + PowerController.RESET, Byte.BYTES);

@@ -7,8 +7,8 @@ import dev.stardust.hypervisor.memory.GuestMemory;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * Segments that cover everything: a GDT at 0x500 (null, null, 0x10 code, 0x18 data, the selectors that Linux's boot
- * protocol asks for) and segment registers that agree with it.
+ * Sets up a flat x86 segmentation model for boot. It writes a GDT at 0x500 with the selectors of Linux's boot protocol
+ * (0x10 for code, 0x18 for data) and sets matching segment registers.
  */
 final class FlatSegments {
     private static final int GDT = 0x500;

@@ -3,7 +3,10 @@ package dev.stardust.hypervisor.boot;
 import java.util.ArrayList;
 import java.util.List;
 
-/** RAM below 4 GiB that a loader has not given to anything yet. Addresses are guest-physical, ends exclusive. */
+/**
+ * Tracks the guest RAM below 4 GiB that the boot loader has not allocated yet. Addresses are guest-physical, and range
+ * ends are exclusive.
+ */
 final class FreeRam {
     private static final long END = 1L << 32;
 
@@ -23,7 +26,7 @@ final class FreeRam {
         return free.stream().anyMatch(range -> range.start <= start && end <= range.end);
     }
 
-    /** Gives a range away. */
+    /** Marks a range as allocated. */
     void take(long start, long end) {
         List<Range> left = new ArrayList<>();
         for (Range range : free) {

@@ -8,10 +8,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Reads the configuration of GRUB 2 (its manual, "The list of commands"): {@code menuentry} and {@code submenu} blocks,
- * the kernel and the initrds they load, and the default. Conditions are not decided: the commands of all their branches
- * count, but a branch that sets a variable to nothing does not undo one that sets it to something. Entries that start
- * no Linux kernel are left out, and counted, since the default may be a number.
+ * Extracts the Linux boot entries from a GRUB 2 configuration (GRUB manual, "The list of commands"). It reads {@code
+ * menuentry} and {@code submenu} blocks, their kernels and initrds, and the default entry. Conditions are not
+ * evaluated: the commands of all branches apply, but an empty assignment does not override a non-empty one. Entries
+ * without a Linux kernel are omitted but still counted, because the default may be an index.
  */
 final class GrubConfig {
     private static final int MAX_DEPTH = 32;
@@ -24,7 +24,7 @@ final class GrubConfig {
     private final Map<String, String> variables = new HashMap<>();
     private final List<Loader> loaders = new ArrayList<>();
 
-    /** A menu while it is read: where it is, and how many entries it has so far. */
+    /** A GRUB menu being parsed: its position in the parent menus and its entry count so far. */
     private static final class Menu {
         private final List<Place> places;
         private int count;
@@ -34,14 +34,14 @@ final class GrubConfig {
         }
     }
 
-    /** An entry's place in one menu: by any of these the default can name it. */
+    /** The index, title and id of an entry in one GRUB menu. The default can refer to any of them. */
     private record Place(int index, String title, String id) {
         boolean isNamed(String name) {
             return name.equals(Integer.toString(index)) || name.equals(title) || (!id.isEmpty() && name.equals(id));
         }
     }
 
-    /** What an entry loads. */
+    /** The kernel, command line and initrds of one GRUB menu entry. */
     private static final class Loader {
         private final List<Place> places;
         private String kernel;

@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Cuts a GRUB script into commands (GRUB manual, "Writing full configuration files directly"): words with their quotes
- * taken off and their variables put in. A variable that is not known is empty, as in GRUB.
+ * Splits a GRUB script into commands, removing quotes and expanding variables (GRUB manual, "Writing full configuration
+ * files directly"). As in GRUB, an unknown variable expands to nothing.
  */
 final class GrubScript {
     private static final int END_OF_TEXT = -1;
@@ -18,7 +18,7 @@ final class GrubScript {
     /** Characters of the command's words, which variables can make many. */
     private int length;
 
-    /** What ends a command. */
+    /** The token that terminates a GRUB command. */
     enum End {
         LINE,
         OPEN,
@@ -26,9 +26,9 @@ final class GrubScript {
     }
 
     /**
-     * A command.
+     * One parsed GRUB command.
      *
-     * @param end the end of its line or a semicolon, or a brace that opens or closes a block
+     * @param end the terminator: a line end or semicolon, or a brace that opens or closes a block
      */
     record Command(List<String> words, End end) {}
 

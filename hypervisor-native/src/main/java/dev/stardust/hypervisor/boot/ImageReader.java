@@ -5,7 +5,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 
-/** Reads an image from any offset on, whatever holds it. */
+/** Random read access to an ISO image, independent of where it is stored. */
 @FunctionalInterface
 public interface ImageReader {
     /**
@@ -23,7 +23,7 @@ public interface ImageReader {
             while (into.hasRemaining()) {
                 int count = file.read(into, at);
                 if (count < 0) {
-                    throw new EOFException("it ends at byte " + at);
+                    throw new EOFException("the file ends unexpectedly at byte " + at);
                 }
                 at += count;
             }

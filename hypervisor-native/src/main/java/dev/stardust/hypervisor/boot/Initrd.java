@@ -14,12 +14,12 @@ record Initrd(long address, long sizeBytes) {
     private static final long PAGE = 0x1000;
 
     /**
-     * Puts it as high as it may lie.
+     * Loads the initrd at the highest allowed address.
      *
      * @param path the file, or null for none
      * @param start the first address above the kernel
-     * @param end the first address that it may not reach; memory may end before
-     * @throws BootException if it cannot be read or does not fit
+     * @param end the exclusive upper limit; RAM may end below it
+     * @throws BootException if the file cannot be read or does not fit
      */
     static Initrd load(Path path, GuestMemory memory, long start, long end) {
         if (path == null) {
@@ -33,9 +33,7 @@ record Initrd(long address, long sizeBytes) {
             long address = (Math.min(memory.lowBytes(), end) - size) & -PAGE;
             if (address < start) {
                 throw new BootException(
-                        file.name() + " of " + size + " bytes does not fit above the kernel, which ends at "
-                                + (start >> 20) + " MiB; the machine has " + (memory.sizeBytes() >> 20)
-                                + " MiB of memory, give it more");
+                        file.name() + " of " + size + " bytes does not fit above the kernel, which ends at " + (start >> 20) + " MiB. The VM has " + (memory.sizeBytes() >> 20) + " MiB of memory. Give it more memory");
             }
             file.copyTo(memory, address, 0, size);
             return new Initrd(address, size);

@@ -10,7 +10,10 @@ import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** What an ISO's own boot loader would start: the Linux entries of one ISOLINUX or GRUB configuration in it. */
+/**
+ * The Linux boot entries of one ISOLINUX or GRUB configuration in an ISO image. They allow booting the ISO's kernel
+ * directly, without running its boot loader.
+ */
 public final class IsoBootConfig {
     /** Where the loaders look, and where distributions put them. */
     private static final List<String> ISOLINUX = List.of(
@@ -34,14 +37,14 @@ public final class IsoBootConfig {
     private final List<Entry> entries;
 
     /**
-     * A kernel that can be started.
+     * One Linux entry in an ISO image's boot menu.
      *
-     * @param title what the menu shows
-     * @param id what the configuration calls it; may be empty
-     * @param isDefault whether the loader would start it unasked; one entry of each configuration is
+     * @param title the menu text
+     * @param id the entry's name in the configuration; may be empty
+     * @param isDefault whether this is the default entry; each configuration has one
      * @param kernel absolute path in the ISO
-     * @param initrds absolute paths in the ISO, to be loaded one after the other
-     * @param commandLine the kernel's, without {@code initrd=}
+     * @param initrds absolute paths in the ISO, in load order
+     * @param commandLine the kernel command line, without {@code initrd=}
      */
     public record Entry(
             String title, String id, boolean isDefault, String kernel, List<String> initrds, String commandLine) {
@@ -51,7 +54,7 @@ public final class IsoBootConfig {
     }
 
     /**
-     * Files of an entry that was extracted.
+     * The kernel and initrd files extracted from an ISO boot entry, with their command line.
      *
      * @param initrd null if the entry has none
      */
@@ -92,11 +95,7 @@ public final class IsoBootConfig {
         List<IsoBootConfig> all = findAll(image);
         return all.stream().filter(one -> !one.entries.isEmpty()).findFirst().orElseThrow(() -> {
             String found = all.stream().map(IsoBootConfig::file).collect(Collectors.joining(", "));
-            return new BootException(image.name()
-                    + (all.isEmpty()
-                            ? " has no ISOLINUX or GRUB configuration where those are looked for"
-                            : " starts no Linux kernel by its boot configuration (" + found + ")")
-                    + "; give --kernel, or --iso-boot=bios to run its own boot loader");
+            return new BootException(image.name() + (all.isEmpty() ? " has no ISOLINUX or GRUB configuration in the standard locations" : " has no Linux entry in its boot configuration (" + found + ")") + ". Pass --kernel, or use --iso-boot=bios to run the ISO's own boot loader");
         });
     }
 
@@ -125,7 +124,7 @@ public final class IsoBootConfig {
                 return entry;
             }
         }
-        StringBuilder text = new StringBuilder(file + " has no entry " + which + "; it has");
+        StringBuilder text = new StringBuilder(file + " has no entry " + which + ". Available entries:");
         for (int i = 0; i < entries.size(); i++) {
             text.append(i == 0 ? " " : ", ")
                     .append(i + 1)
@@ -155,11 +154,11 @@ public final class IsoBootConfig {
     private void copy(IsoImage image, List<String> paths, long maxBytes, Path target) throws IOException {
         List<IsoFile> sources = new ArrayList<>();
         for (String path : paths) {
-            image.check(image.find(path).isPresent(), "has no file " + path + ", which its " + file + " names");
+            image.check(image.find(path).isPresent(), "has no file " + path + ", although its boot configuration " + file + " refers to it");
             sources.add(image.file(path));
         }
         long bytes = sources.stream().mapToLong(IsoFile::sizeBytes).sum();
-        image.check(bytes <= maxBytes, "has " + bytes + " bytes in " + paths + ", more than " + maxBytes);
+        image.check(bytes <= maxBytes, "has " + bytes + " bytes in " + paths + ", which exceeds the limit of " + maxBytes + " bytes");
         try (FileChannel out = FileChannel.open(target, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
             for (IsoFile source : sources) {
                 out.write(ByteBuffer.allocate(Math.floorMod(-out.position(), INITRD_ALIGNMENT)));

@@ -8,8 +8,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Reads directories of an ISO image (ECMA-119, 9.1). A record never crosses a sector; a zero length means that the rest
- * of the sector is unused. A file of several extents has a record for each, all but the last marked.
+ * Reads the directories of an ISO image (ECMA-119, 9.1). A record never crosses a sector boundary, and a zero length
+ * means that the rest of the sector is unused. A multi-extent file has one record per extent, and all but the last are
+ * flagged.
  */
 final class IsoDirectory {
     private static final int MAX_BYTES = 4 << 20;
@@ -81,7 +82,7 @@ final class IsoDirectory {
                 extents.clear();
             }
         }
-        image.check(extents.isEmpty(), "has a directory that ends within a file of several extents");
+        image.check(extents.isEmpty(), "has a damaged directory: the last record of a multi-extent file is missing");
         return files;
     }
 
@@ -101,7 +102,7 @@ final class IsoDirectory {
     }
 
     private IsoFile.Extent extent(ByteBuffer record) {
-        image.check(record.get(UNIT) == 0 && record.get(GAP) == 0, "has an interleaved file; those are not read");
+        image.check(record.get(UNIT) == 0 && record.get(GAP) == 0, "has an interleaved file, which is not supported");
         long block = Integer.toUnsignedLong(record.getInt(BLOCK)) + Byte.toUnsignedInt(record.get(XATTR_BLOCKS));
         return image.extent(block * IsoImage.SECTOR_BYTES, Integer.toUnsignedLong(record.getInt(BYTES)));
     }

@@ -3,14 +3,14 @@ package dev.stardust.hypervisor.boot;
 import java.util.List;
 
 /**
- * A file or directory of an {@link IsoImage}.
+ * A file or directory in an {@link IsoImage}.
  *
- * @param name its name in its directory: by Rock Ridge, or that of ISO 9660 without version
- * @param kind what it is
- * @param extents where its bytes are, in order; all lie in the image
+ * @param name the Rock Ridge name, or else the ISO 9660 name without its version
+ * @param kind the file type
+ * @param extents the byte ranges of the content, in order; all lie within the image
  */
 public record IsoFile(String name, Kind kind, List<Extent> extents) {
-    /** What a directory record can stand for. */
+    /** The file type of an ISO directory record. */
     enum Kind {
         FILE,
         DIRECTORY,
@@ -18,9 +18,9 @@ public record IsoFile(String name, Kind kind, List<Extent> extents) {
     }
 
     /**
-     * Adjoining bytes of the image.
+     * A contiguous byte range of an ISO image.
      *
-     * @param offset bytes from the image's start
+     * @param offset bytes from the start of the image
      */
     record Extent(long offset, long bytes) {}
 

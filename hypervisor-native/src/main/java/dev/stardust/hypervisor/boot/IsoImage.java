@@ -17,8 +17,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A CD image with an ISO 9660 file system (ECMA-119), with the names of Rock Ridge where it has them. Every extent is
- * checked against the image's length before it is read. All numbers in it are little-endian here; it has each twice.
+ * Reads a CD image with an ISO 9660 file system (ECMA-119), using Rock Ridge names if present. Every extent is checked
+ * against the image's size before it is read. The format stores numbers in both byte orders, and this class reads the
+ * little-endian copy.
  */
 public final class IsoImage implements Closeable {
     /** Bytes of a sector, and of a logical block of the images that are taken. */
@@ -67,7 +68,7 @@ public final class IsoImage implements Closeable {
         this.resource = resource;
         ByteBuffer primary = readDescriptors();
         int blockSize = Short.toUnsignedInt(primary.getShort(BLOCK_SIZE));
-        check(blockSize == SECTOR_BYTES, "has blocks of " + blockSize + " bytes; 2048 are taken");
+        check(blockSize == SECTOR_BYTES, "has blocks of " + blockSize + " bytes, but only 2048-byte blocks are supported");
         volumeId = text(primary, VOLUME_ID, VOLUME_ID_BYTES);
         directories = new IsoDirectory(this);
         root = directories.root(primary.slice(ROOT_RECORD, ROOT_RECORD_BYTES).order(ByteOrder.LITTLE_ENDIAN));
@@ -98,11 +99,11 @@ public final class IsoImage implements Closeable {
             long offset = (long) (FIRST_DESCRIPTOR + i) * SECTOR_BYTES;
             check(
                     offset <= sizeBytes - SECTOR_BYTES,
-                    "is not an ISO 9660 image: it ends before its volume descriptors do");
+                    "is not an ISO 9660 image: the file is too short to contain the volume descriptors");
             ByteBuffer descriptor = bytes(offset, SECTOR_BYTES);
             check(
                     text(descriptor, 1, STANDARD.length()).equals(STANDARD),
-                    "is not an ISO 9660 image: CD001 is missing");
+                    "is not an ISO 9660 image: the signature CD001 is missing");
             int type = Byte.toUnsignedInt(descriptor.get(0));
             if (type == TERMINATOR) {
                 break;
@@ -116,7 +117,7 @@ public final class IsoImage implements Closeable {
         return primary;
     }
 
-    /** What error texts call the image. */
+    /** Returns the image's name for error messages. */
     public String name() {
         return name;
     }
@@ -158,7 +159,7 @@ public final class IsoImage implements Closeable {
                 steps.addLast(step);
             }
         }
-        check(steps.size() <= MAX_DEPTH, "is asked for a path of more than " + MAX_DEPTH + " directories");
+        check(steps.size() <= MAX_DEPTH, "cannot be searched for a path of more than " + MAX_DEPTH + " directories");
         return steps;
     }
 
@@ -169,8 +170,8 @@ public final class IsoImage implements Closeable {
      */
     public IsoFile file(String path) {
         IsoFile file = find(path).orElseThrow(() -> new BootException(name + " has no file " + path));
-        check(file.kind() != IsoFile.Kind.LINK, "has a symbolic link at " + path + "; name the file that it points to");
-        check(file.kind() == IsoFile.Kind.FILE, "has a directory at " + path);
+        check(file.kind() != IsoFile.Kind.LINK, "has a symbolic link at " + path + ", which is not supported. Use the path of the link's target");
+        check(file.kind() == IsoFile.Kind.FILE, "has a directory at " + path + ", but a file is required");
         return file;
     }
 
@@ -182,7 +183,7 @@ public final class IsoImage implements Closeable {
     public byte[] read(IsoFile file, int maxBytes) {
         check(
                 file.sizeBytes() <= maxBytes,
-                "has " + file.name() + " of " + file.sizeBytes() + " bytes, more than " + maxBytes);
+                "contains " + file.name() + " with " + file.sizeBytes() + " bytes, which exceeds the limit of " + maxBytes + " bytes");
         ByteBuffer all = ByteBuffer.allocate((int) file.sizeBytes());
         for (IsoFile.Extent extent : file.extents()) {
             all.put(bytes(extent.offset(), (int) extent.bytes()));
@@ -210,7 +211,7 @@ public final class IsoImage implements Closeable {
     IsoFile.Extent extent(long offset, long bytes) {
         check(
                 offset >= 0 && bytes >= 0 && offset <= sizeBytes - bytes,
-                "has " + bytes + " bytes at " + offset + " beyond its end at " + sizeBytes + "; is the file complete?");
+                "is truncated or damaged: it refers to " + bytes + " bytes at offset " + offset + ", beyond its end at " + sizeBytes + ". Download or copy the file again");
         return new IsoFile.Extent(offset, bytes);
     }
 

@@ -7,12 +7,12 @@ import java.util.Locale;
 import java.util.regex.Pattern;
 
 /**
- * Reads the configuration of ISOLINUX and SYSLINUX (their documentation, "syslinux.txt" and "menu.txt"): lines of a
- * keyword, whatever its case, and its value. Labels that start no Linux kernel are left out. Names without a leading
- * slash are looked up beside the first file, whichever file has them.
+ * Extracts the Linux boot entries from an ISOLINUX or SYSLINUX configuration (see "syslinux.txt" and "menu.txt" in
+ * their documentation). Each line has a case-insensitive keyword and a value. Labels without a Linux kernel are
+ * omitted. Relative paths are resolved against the directory of the top-level file, also in included files.
  */
 final class IsolinuxConfig {
-    /** What KERNEL starts otherwise than as a Linux kernel, told by its name. */
+    /** File extensions for which KERNEL loads something other than a Linux kernel. */
     private static final Pattern NOT_LINUX =
             Pattern.compile(".*\\.(c32|com|cbt|0|bin|bs|bss|img)", Pattern.CASE_INSENSITIVE);
 

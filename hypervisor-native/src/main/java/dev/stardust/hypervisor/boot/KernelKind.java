@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Tells what kinds of kernel a file is. */
+/** Detects the format of a kernel file: Linux bzImage, Multiboot or ELF. */
 public final class KernelKind {
     private static final int VERSION_POINTER = 0x20e;
     private static final int SETUP_START = 0x200;
@@ -15,9 +15,9 @@ public final class KernelKind {
     private KernelKind() {}
 
     /**
-     * All that is known of a file, a sentence's part each; empty if it is no kernel.
+     * Returns a short description of each format that the file matches, or an empty list if it is not a kernel.
      *
-     * @throws BootException if it cannot be read, or is a kernel that cannot be booted
+     * @throws BootException if the file cannot be read, or is a kernel that cannot be booted
      */
     public static List<String> of(Path path) {
         List<String> kinds = new ArrayList<>();

@@ -3,8 +3,8 @@ package dev.stardust.hypervisor.boot;
 import dev.stardust.hypervisor.memory.GuestMemory;
 
 /**
- * A bzImage by Linux's 64-bit boot protocol (Documentation/arch/x86/boot.rst, "64-bit Boot Protocol"): the kernel's own
- * stub is entered in long mode with RSI at the boot parameters, and unpacks the kernel.
+ * Boots a bzImage with Linux's 64-bit boot protocol (Documentation/arch/x86/boot.rst, "64-bit Boot Protocol"). The vCPU
+ * enters the kernel's decompression stub in long mode, with RSI pointing to the boot parameters.
  */
 final class LinuxBoot {
     private static final long MIB = 1 << 20;
@@ -15,8 +15,7 @@ final class LinuxBoot {
         GuestMemory memory = target.memory();
         long end = image.loadAddress() + image.memoryBytes();
         if (end > memory.lowBytes()) {
-            throw new BootException(image.file().name() + " needs memory up to " + ((end + MIB - 1) / MIB)
-                    + " MiB to start, but the machine has only " + (memory.lowBytes() / MIB) + " MiB");
+            throw new BootException(image.file().name() + " needs memory up to " + ((end + MIB - 1) / MIB) + " MiB to start, but the VM has only " + (memory.lowBytes() / MIB) + " MiB. Give the VM more memory");
         }
         long kernelBytes = image.file().sizeBytes() - image.kernelOffset();
         image.file().copyTo(memory, image.loadAddress(), image.kernelOffset(), kernelBytes);

@@ -9,11 +9,12 @@ import java.nio.ByteBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * 64-bit kernel mode with interrupts off, flat segments, and the first 4 GiB mapped one to one by 2 MiB pages. The page
- * tables are at 0x9000 (PML4), 0xa000 (PDPT) and 0xb000 to 0xefff (directories); the stack grows down from 0x8ff0.
+ * The vCPU entry state for 64-bit kernel mode: interrupts off, flat segments, and the first 4 GiB identity-mapped with
+ * 2 MiB pages. The page tables are at 0x9000 (PML4), 0xa000 (PDPT) and 0xb000 to 0xefff (directories). The stack grows
+ * down from 0x8ff0.
  *
- * @param rip where the kernel is entered
- * @param rsi what RSI holds
+ * @param rip the kernel's entry point
+ * @param rsi the initial value of RSI
  */
 public record LongMode(long rip, long rsi) implements EntryState {
     private static final int STACK = 0x8ff0;

@@ -6,9 +6,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What a guest is told about its physical memory, by E820 types.
+ * The E820 memory map that describes a guest's physical memory to its kernel.
  *
- * @param ranges in the order of their addresses, none overlapping
+ * @param ranges non-overlapping ranges in ascending order
  */
 record MemoryMap(List<Range> ranges) {
     static final int RAM = 1;
@@ -28,7 +28,7 @@ record MemoryMap(List<Range> ranges) {
      */
     static MemoryMap of(GuestMemory memory) {
         if (memory.lowBytes() <= HIGH_START) {
-            throw new BootException("the machine has no memory above the first MiB, where kernels load");
+            throw new BootException("the VM has no memory above the first MiB, where the kernel is loaded. Give the VM more memory");
         }
         List<Range> ranges = new ArrayList<>();
         ranges.add(new Range(0, LOW_END, RAM));

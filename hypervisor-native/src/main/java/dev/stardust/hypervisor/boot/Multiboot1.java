@@ -36,12 +36,12 @@ final class Multiboot1 implements MultibootKernel {
 
     private Multiboot1(BootFile file, ByteBuffer in, int header) {
         int flags = in.getInt(header + 4);
-        check((flags & WANTS_VIDEO) == 0, file, "demands a video mode (Multiboot flag 2), which there is not");
+        check((flags & WANTS_VIDEO) == 0, file, "requires a video mode (Multiboot flag 2), but the VM has no display");
         int unknown = flags & DEMANDS;
         check(
                 unknown == 0,
                 file,
-                "demands what Multiboot flag " + Integer.numberOfTrailingZeros(unknown) + " stands for; it is unknown");
+                "requires an unknown feature (Multiboot flag " + Integer.numberOfTrailingZeros(unknown) + ")");
         image = (flags & HAS_ADDRESSES) == 0 ? MultibootElf.parse(file) : byAddresses(file, in, header);
     }
 
@@ -67,7 +67,7 @@ final class Multiboot1 implements MultibootKernel {
     }
 
     private static MultibootImage byAddresses(BootFile file, ByteBuffer in, int header) {
-        check(header + HEADER_WITH_ADDRESSES_BYTES <= in.capacity(), file, "has a Multiboot header that is cut off");
+        check(header + HEADER_WITH_ADDRESSES_BYTES <= in.capacity(), file, "has a truncated Multiboot header");
         return MultibootAddresses.read(in, header + ADDRESSES)
                 .image(file, header, MultibootAddresses.word(in, header + ENTRY));
     }

@@ -9,8 +9,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * The header of a Multiboot2 kernel: what it asks for by tags. A tag that is marked as optional is passed over when it
- * cannot be honoured; any other is a demand.
+ * Parses the header of a Multiboot2 kernel, whose tags request features from the boot loader. An unsupported tag is
+ * ignored if it is optional, and is an error otherwise.
  */
 final class Multiboot2Header {
     private static final int SEARCHED_BYTES = 32768;
@@ -73,7 +73,10 @@ final class Multiboot2Header {
     private Relocation relocation;
     private final MultibootImage image;
 
-    /** The places that a relocatable image takes: from {@code min} to {@code max}, at multiples of {@code alignment}. */
+    /**
+     * The allowed load addresses of a relocatable kernel: multiples of {@code alignment} between {@code min} and {@code
+     * max}.
+     */
     private record Relocation(long min, long max, long alignment, int preference) {
         static final int HIGHEST = 2;
         static final int LOWEST = 1;
@@ -127,7 +130,7 @@ final class Multiboot2Header {
             int type = Short.toUnsignedInt(in.getShort(at));
             boolean optional = (in.getShort(at + 2) & OPTIONAL) != 0;
             int size = in.getInt(at + 4);
-            check(size >= TAG_BYTES && size <= end - at, file, "has a Multiboot header tag of " + size + " bytes");
+            check(size >= TAG_BYTES && size <= end - at, file, "has a Multiboot header tag of " + size + " bytes, which is an invalid size");
             if (type == END) {
                 return;
             }
@@ -136,7 +139,7 @@ final class Multiboot2Header {
         }
     }
 
-    /** A tag; {@code content} is all of it. */
+    /** One Multiboot2 header tag. {@code content} includes the tag's own header. */
     private record Tag(int type, boolean optional, ByteBuffer content) {}
 
     private void readTag(Tag tag) {
@@ -146,15 +149,15 @@ final class Multiboot2Header {
             case ENTRY -> entry = MultibootAddresses.word(sized(tag, 12), TAG_BYTES);
             case CONSOLE -> {
                 if ((sized(tag, 12).getInt(TAG_BYTES) & CONSOLE_REQUIRED) != 0) {
-                    refuse(tag, "a console that the loader describes");
+                    refuse(tag, "a console provided by the boot loader");
                 }
             }
             case FRAMEBUFFER -> refuse(tag, "a framebuffer");
             case MODULE_ALIGNMENT -> {} // every module starts a page
             case EFI_BOOT_SERVICES -> refuse(tag, "EFI boot services");
-            case EFI_ENTRY_32, EFI_ENTRY_64 -> refuse(tag, "to be entered by EFI");
+            case EFI_ENTRY_32, EFI_ENTRY_64 -> refuse(tag, "an EFI entry");
             case RELOCATABLE -> readRelocation(sized(tag, 24));
-            default -> refuse(tag, "what header tag " + tag.type() + " stands for; it is unknown");
+            default -> refuse(tag, "an unknown feature");
         }
     }
 
@@ -162,13 +165,12 @@ final class Multiboot2Header {
         check(
                 tag.content().capacity() >= bytes,
                 file,
-                "has Multiboot header tag " + tag.type() + " with "
-                        + tag.content().capacity() + " of " + bytes + " bytes");
+                "has a truncated Multiboot header tag " + tag.type() + " with " + tag.content().capacity() + " of " + bytes + " bytes");
         return tag.content();
     }
 
     private void refuse(Tag tag, String what) {
-        check(tag.optional(), file, "demands " + what + " (Multiboot header tag " + tag.type() + ")");
+        check(tag.optional(), file, "requires " + what + " (Multiboot header tag " + tag.type() + "), which is not supported");
     }
 
     private void readRequest(Tag tag) {
@@ -208,8 +210,7 @@ final class Multiboot2Header {
         check(
                 at >= 0,
                 file,
-                "takes " + bytes + " bytes between 0x" + Long.toHexString(relocation.min()) + " and 0x"
-                        + Long.toHexString(relocation.max()) + "; there is no such room in the machine's memory");
+                "needs " + bytes + " bytes between 0x" + Long.toHexString(relocation.min()) + " and 0x" + Long.toHexString(relocation.max()) + ", but the VM has no free memory range of that size there");
         return image.movedBy(at - image.start());
     }
 
@@ -225,9 +226,9 @@ final class Multiboot2Header {
     }
 
     /**
-     * Looks whether everything that the kernel demands to be told is there.
+     * Checks that all boot information that the kernel requires is available.
      *
-     * @throws BootException naming what is not
+     * @throws BootException if an item is missing
      */
     void checkDemands(MultibootInfo info) {
         for (int type : demanded) {
@@ -238,9 +239,7 @@ final class Multiboot2Header {
             check(
                     given,
                     file,
-                    "demands information that there is not: "
-                            + (type >= 0 && type < INFORMATION.size() ? INFORMATION.get(type) : "unknown")
-                            + " (Multiboot information type " + type + ")");
+                    "requires boot information that is not available: " + (type >= 0 && type < INFORMATION.size() ? INFORMATION.get(type) : "unknown") + " (Multiboot information type " + type + ")");
         }
     }
 }

@@ -6,14 +6,14 @@ import java.nio.ByteBuffer;
 import java.util.List;
 
 /**
- * The addresses by which a Multiboot header tells where a file that need not be ELF goes; the same four numbers in both
- * versions. All are guest-physical.
+ * The load addresses in a Multiboot header, which allow loading a kernel that is not an ELF file. Both Multiboot
+ * versions use the same four guest-physical addresses.
  *
- * @param header where the header goes
- * @param load where the first byte to load goes, which is as far before the header in the file as in memory; all ones
- *     for the file's first byte
- * @param loadEnd after the last byte from the file; 0 for the file's end
- * @param bssEnd after the last byte to be zeroed; 0 for none
+ * @param header the address of the header
+ * @param load the address of the first loaded byte, which has the same distance from the header in the file and in
+ *     memory; all ones means the start of the file
+ * @param loadEnd the end of the data from the file; 0 means the end of the file
+ * @param bssEnd the end of the area to zero; 0 means none
  */
 record MultibootAddresses(long header, long load, long loadEnd, long bssEnd) {
     private static final long FROM_FILE_START = 0xffff_ffffL;
@@ -39,7 +39,7 @@ record MultibootAddresses(long header, long load, long loadEnd, long bssEnd) {
         check(
                 offset >= 0 && offset <= headerOffset,
                 file,
-                "has a Multiboot header that loads from before the file or from after the header");
+                "has a Multiboot header with an invalid load address: loading would start before the file" + " or after the header");
         long fileBytes = loadEnd == 0 ? file.sizeBytes() - offset : loadEnd - address;
         long memoryBytes = bssEnd == 0 ? fileBytes : bssEnd - address;
         return new MultibootImage(

@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Loads a kernel by Multiboot 1 or 2. The information structure lies in the lowest room above 1 MiB that the kernel
- * leaves, since many kernels map only their own surroundings at first; the modules follow it, each at a page.
+ * Loads a Multiboot 1 or 2 kernel. The information structure goes to the lowest free address above 1 MiB, because many
+ * kernels initially map only the memory near themselves. The modules follow it, page-aligned.
  */
 final class MultibootBoot {
     private static final long PAGE = 0x1000;
@@ -36,7 +36,7 @@ final class MultibootBoot {
      * @throws BootException if it has no Multiboot header, demands what there is not, or something does not fit
      */
     static EntryState load(BootFile file, BootSpec spec, BootTarget target) {
-        check(spec.initrd() == null, file, "takes modules, not an initrd; give the file as a module");
+        check(spec.initrd() == null, file, "is a Multiboot kernel, which accepts modules but no initrd. Pass the file as a module");
         Stream.concat(Stream.of(spec.commandLine()), spec.modules().stream().map(BootModule::commandLine))
                 .forEach(text -> check(
                         text.chars().allMatch(c -> c >= 0x20 && c <= 0x7e),
@@ -56,8 +56,7 @@ final class MultibootBoot {
         check(
                 ram.isFree(image.start(), image.end()),
                 file,
-                "takes memory from 0x" + Long.toHexString(image.start()) + " to 0x" + Long.toHexString(image.end())
-                        + ", but the machine has only " + (memory.lowBytes() >> 20) + " MiB");
+                "needs memory from 0x" + Long.toHexString(image.start()) + " to 0x" + Long.toHexString(image.end()) + ", but the VM has only " + (memory.lowBytes() >> 20) + " MiB. Give the VM more memory");
         ram.take(image.start(), image.end());
         image.copyTo(memory);
 
@@ -92,8 +91,7 @@ final class MultibootBoot {
     private long allocate(long bytes, long alignment, String what) {
         long at = ram.lowest(bytes, alignment, Elf64.LOAD_START, END);
         if (at < 0) {
-            throw new BootException(what + " of " + bytes + " bytes does not fit beside the kernel; the machine has "
-                    + (memory.lowBytes() >> 20) + " MiB of memory, give it more");
+            throw new BootException(what + " of " + bytes + " bytes does not fit beside the kernel. The VM has " + (memory.lowBytes() >> 20) + " MiB of memory. Give it more memory");
         }
         ram.take(at, at + bytes);
         return at;

@@ -7,9 +7,10 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Reads the ELF file of a Multiboot kernel, of 32 or 64 bits (System V ABI, "Object Files"). Segments go to their
- * physical addresses. The entry is taken as a virtual address of a segment if it is one, as GRUB does, so kernels may
- * be linked to run elsewhere than they load; else as a physical one.
+ * Parses the 32-bit or 64-bit ELF file of a Multiboot kernel (System V ABI, "Object Files"). Segments are loaded at
+ * their physical addresses. As in GRUB, an entry point within a segment's virtual range is translated to a physical
+ * address, so a kernel may be linked for another address than it loads at. Any other entry point is treated as
+ * physical.
  */
 final class MultibootElf {
     private static final int IDENTITY_BYTES = 24;
@@ -22,7 +23,7 @@ final class MultibootElf {
     private static final int MAX_PHDRS = 128;
     private static final int ENTRY = 24;
 
-    /** Where a class of files has its fields, in bytes from the start of the header and of a program header. */
+    /** The field offsets in the ELF header and program header of one ELF class (32-bit or 64-bit). */
     private record Layout(
             int wordBytes,
             int machine,
@@ -52,7 +53,7 @@ final class MultibootElf {
      */
     static MultibootImage parse(BootFile file) {
         Layout layout = layout(file);
-        check(file.contains(0, layout.headerBytes), file, "is cut short");
+        check(file.contains(0, layout.headerBytes), file, "is truncated. Download or copy the file again");
         ByteBuffer header = file.read(0, layout.headerBytes);
         check(header.get(6) == VERSION && header.getInt(20) == VERSION, file, "has an unknown ELF version");
         int machine = Short.toUnsignedInt(header.getShort(18));
@@ -65,7 +66,7 @@ final class MultibootElf {
         check(
                 count >= 1 && count <= MAX_PHDRS,
                 file,
-                "has " + count + " program headers; 1 to " + MAX_PHDRS + " are taken");
+                "has " + count + " program headers, but only 1 to " + MAX_PHDRS + " are supported");
         check(header.getShort(layout.counts) == layout.segmentBytes, file, "has a wrong program header size");
         long table = layout.word(header, layout.table);
         check(
@@ -78,7 +79,7 @@ final class MultibootElf {
     private static Layout layout(BootFile file) {
         boolean elf =
                 file.contains(0, IDENTITY_BYTES) && file.read(0, IDENTITY_BYTES).getInt(0) == MAGIC;
-        check(elf, file, "is not an ELF file, and its Multiboot header does not say where to load it");
+        check(elf, file, "is not an ELF file, and its Multiboot header has no load addresses");
         ByteBuffer identity = file.read(0, IDENTITY_BYTES);
         int bits = identity.get(4);
         check((bits == 1 || bits == 2) && identity.get(5) == DATA_LSB, file, "is not a little-endian ELF file");

@@ -5,8 +5,8 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * What of a Multiboot kernel's file goes where in RAM. It was checked: its pieces lie in the file, at 1 MiB or above and
- * below 4 GiB, do not overlap, and one of them holds the entry.
+ * The validated segments of a Multiboot kernel and their load addresses. All segments lie within the file, load between
+ * 1 MiB and 4 GiB, and do not overlap. One of them contains the entry point.
  */
 final class MultibootImage {
     private static final long END = 1L << 32;
@@ -16,10 +16,10 @@ final class MultibootImage {
     private final long entry;
 
     /**
-     * A part of the image.
+     * One loadable segment of a Multiboot kernel.
      *
      * @param address guest-physical address
-     * @param fileBytes bytes taken from the file; the rest of {@code memoryBytes} is zero
+     * @param fileBytes bytes read from the file; the rest of {@code memoryBytes} is zero
      */
     record Piece(long address, long fileOffset, long fileBytes, long memoryBytes) {
         long end() {
@@ -42,29 +42,28 @@ final class MultibootImage {
         pieces = unsorted.stream()
                 .sorted(Comparator.comparingLong(Piece::address))
                 .toList();
-        check(!pieces.isEmpty(), file, "has nothing to load");
+        check(!pieces.isEmpty(), file, "has no loadable segment");
         long previous = Elf64.LOAD_START;
         for (Piece piece : pieces) {
             check(
                     file.contains(piece.fileOffset(), piece.fileBytes()),
                     file,
-                    "has a part that is outside the file: it is truncated or damaged. Download or copy it again.");
+                    "has a segment that is outside the file: it is truncated or damaged. Download or copy it again.");
             check(
                     piece.memoryBytes() >= piece.fileBytes(),
                     file,
-                    "has a part that is larger in the file than in memory");
+                    "has a segment that is larger in the file than in memory");
             check(
                     piece.address() >= Elf64.LOAD_START && piece.memoryBytes() <= END - piece.address(),
                     file,
-                    "has a part that loads at 0x" + Long.toHexString(piece.address()) + "; kernels load at 0x"
-                            + Long.toHexString(Elf64.LOAD_START) + " or above and end below 4 GiB");
-            check(piece.address() >= previous, file, "has parts that overlap in memory");
+                    "has a segment that loads at 0x" + Long.toHexString(piece.address()) + ", but kernels must load at 0x" + Long.toHexString(Elf64.LOAD_START) + " or above and end below 4 GiB");
+            check(piece.address() >= previous, file, "has segments that overlap in memory");
             previous = piece.end();
         }
         check(
                 pieces.stream().anyMatch(piece -> piece.holds(entry)),
                 file,
-                "has its entry 0x" + Long.toHexString(entry) + " outside what it loads");
+                "has its entry 0x" + Long.toHexString(entry) + " outside every loaded segment");
     }
 
     static void check(boolean ok, BootFile file, String what) {

@@ -4,17 +4,17 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 
 /**
- * What a Multiboot kernel is told, whichever version it speaks.
+ * The boot information passed to a Multiboot kernel, independent of the Multiboot version.
  *
  * @param commandLine printable ASCII
- * @param modules where the modules are
+ * @param modules the loaded modules
  * @param memory the memory map
- * @param rsdp a copy of the ACPI root pointer, empty if there is none
- * @param loadAddress where the image begins
+ * @param rsdp a copy of the ACPI root pointer, or empty
+ * @param loadAddress the start address of the kernel image
  */
 record MultibootInfo(
         String commandLine, List<Module> modules, List<MemoryMap.Range> memory, byte[] rsdp, long loadAddress) {
-    /** What kernels are told that loaded them. */
+    /** The boot loader name reported to kernels. */
     static final String LOADER_NAME = "Stardust";
 
     private static final long HIGH = 1 << 20;

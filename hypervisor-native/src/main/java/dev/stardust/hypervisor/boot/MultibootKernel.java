@@ -2,7 +2,7 @@ package dev.stardust.hypervisor.boot;
 
 import java.util.Optional;
 
-/** A kernel whose Multiboot header was read, and found to ask for nothing that this machine lacks. */
+/** A kernel with a parsed Multiboot 1 or 2 header that requires no unsupported feature. */
 sealed interface MultibootKernel permits Multiboot1, Multiboot2 {
     /**
      * Where the image goes.

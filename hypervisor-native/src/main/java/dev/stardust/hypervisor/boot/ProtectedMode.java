@@ -9,11 +9,12 @@ import java.nio.ByteBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * 32-bit protected mode without paging, interrupts off, flat segments and no stack, as PVH and Multiboot enter a kernel.
+ * The vCPU entry state for PVH and Multiboot kernels: 32-bit protected mode with flat segments, no paging, no stack and
+ * interrupts off.
  *
- * @param eip where the kernel is entered
- * @param eax what EAX holds
- * @param ebx what EBX holds
+ * @param eip the kernel's entry point
+ * @param eax the initial value of EAX
+ * @param ebx the initial value of EBX
  */
 public record ProtectedMode(long eip, long eax, long ebx) implements EntryState {
     private static final long CR0_PE_ET = 0x11;

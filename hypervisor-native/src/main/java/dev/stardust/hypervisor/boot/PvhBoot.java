@@ -5,9 +5,9 @@ import java.nio.ByteBuffer;
 import java.util.List;
 
 /**
- * An ELF64 kernel by its PVH entry (Xen, docs/misc/pvh.pandoc): 32-bit protected mode without paging, EBX at a
- * {@code struct hvm_start_info} of version 1 (Xen, public/arch-x86/hvm/start_info.h), which is at 0x6000, followed by
- * its list of modules and the memory map.
+ * Boots an ELF64 kernel at its PVH entry point (Xen, docs/misc/pvh.pandoc), in 32-bit protected mode without paging.
+ * EBX points to a version 1 {@code struct hvm_start_info} (Xen, public/arch-x86/hvm/start_info.h) at 0x6000. The module
+ * list and the memory map follow that structure.
  */
 final class PvhBoot {
     static final long START_INFO = 0x6000;
@@ -43,7 +43,7 @@ final class PvhBoot {
         ByteBuffer note = kernel.note(NOTE_OWNER, NOTE_PHYS32_ENTRY);
         if (note == null) {
             throw new BootException(
-                    kernel.name() + " has no PVH entry; boot it as elf64 or, if it is Linux, turn" + " CONFIG_PVH on");
+                    kernel.name() + " has no PVH entry point. Boot it with the elf64 protocol or, for Linux, build it with" + " CONFIG_PVH");
         }
         long entry =
                 switch (note.capacity()) {

@@ -4,9 +4,9 @@ import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.platform.PowerController;
 
 /**
- * What lies at 0xffff0, where a PC's firmware is entered: real-mode code that asks the power controller for a reset.
- * Linux reboots by way of the firmware where it finds neither fixed ACPI hardware nor EFI (arch/x86/kernel/reboot.c,
- * {@code reboot_init} and {@code BOOT_BIOS}), which is the case here.
+ * Writes a real-mode stub at the firmware entry point 0xffff0 that asks the power controller for a reset. Linux reboots
+ * by jumping there if it finds neither fixed ACPI hardware nor EFI, as in a machine without a BIOS
+ * (arch/x86/kernel/reboot.c, {@code reboot_init} and {@code BOOT_BIOS}).
  */
 final class ResetVector {
     static final int ADDRESS = 0xffff0;

@@ -6,8 +6,8 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Names in the system use areas of directory records (IEEE P1281 SUSP 1.12 and P1282 RRIP 1.12): NM fields hold a name,
- * an SL field tells a symbolic link, a CE field says where the area goes on.
+ * Parses the Rock Ridge extensions in an ISO directory record (IEEE P1281 SUSP 1.12 and P1282 RRIP 1.12). NM fields
+ * hold the file name, an SL field marks a symbolic link, and a CE field points to a continuation area.
  */
 final class RockRidge {
     /** Of a record that says nothing. */
@@ -31,10 +31,10 @@ final class RockRidge {
     private final int skipBytes;
 
     /**
-     * What a record's fields say.
+     * The Rock Ridge attributes of one directory record.
      *
-     * @param name its name, or null if they have none
-     * @param link whether it is a symbolic link
+     * @param name the file name, or null if there is none
+     * @param link whether the file is a symbolic link
      */
     record Fields(String name, boolean link) {}
 
@@ -61,7 +61,7 @@ final class RockRidge {
         ByteBuffer area = systemUse.slice(skip, systemUse.capacity() - skip).order(ByteOrder.LITTLE_ENDIAN);
         Collected found = new Collected();
         for (int areas = 0; area != null; areas++) {
-            image.check(areas < MAX_AREAS, "has a directory record of more than " + MAX_AREAS + " areas");
+            image.check(areas < MAX_AREAS, "has a damaged directory record with more than " + MAX_AREAS + " areas of Rock Ridge data");
             area = readArea(area, found);
         }
         return new Fields(found.named ? found.name.toString(StandardCharsets.UTF_8) : null, found.link);
@@ -107,7 +107,7 @@ final class RockRidge {
         int bytes = area.getInt(at + 20);
         image.check(
                 bytes >= 0 && bytes <= IsoImage.SECTOR_BYTES,
-                "has a directory record that goes on for " + bytes + " bytes");
+                "has a damaged directory record: its Rock Ridge continuation area has an invalid size of " + bytes + " bytes");
         return image.bytes(block * IsoImage.SECTOR_BYTES + offset, bytes);
     }
 }

@@ -5,9 +5,9 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 
 /**
- * The script by which a BIOS puts ACPI tables into memory, since only it knows where there is room (QEMU,
- * {@code hw/acpi/bios-linker-loader.c}; SeaBIOS, {@code src/fw/romfile_loader.c}): commands of 128 bytes that name files of
- * the firmware configuration device.
+ * Generates the script that a BIOS runs to install the ACPI tables, because only the BIOS knows which memory is free
+ * (QEMU, {@code hw/acpi/bios-linker-loader.c}; SeaBIOS, {@code src/fw/romfile_loader.c}). The script consists of
+ * 128-byte commands that refer to files of the firmware configuration device.
  */
 final class TableLoader {
     static final String SCRIPT = "etc/table-loader";

@@ -1,2 +1,2 @@
-/** How guests start: kernels by each boot protocol, ISOs, and the tables that they find. */
+/** Boot loading for guests: Linux, PVH, ELF, Multiboot and BIOS boot, ISO image parsing, and ACPI tables. */
 package dev.stardust.hypervisor.boot;

@@ -4,8 +4,8 @@ import org.agrona.DirectBuffer;
 import org.agrona.MutableDirectBuffer;
 
 /**
- * The host's end of a guest's console: takes what the guest prints, gives what is typed. Safe for several threads. No
- * call waits for anybody: whoever cannot keep up loses output, and what is typed waits until the guest fetches it.
+ * The host side of a guest console, which receives the guest's output and supplies its input. Thread-safe and
+ * non-blocking. A slow reader loses output, and input is buffered until the guest reads it.
  */
 public interface ConsoleBackend extends AutoCloseable {
     /** Takes a byte that the guest printed. */
@@ -14,16 +14,19 @@ public interface ConsoleBackend extends AutoCloseable {
     /** Takes bytes that the guest printed. */
     void output(DirectBuffer from, int offset, int length);
 
-    /** Has what was printed so far be seen, although its line has no end yet. */
+    /** Flushes buffered output, including an incomplete line. */
     void flush();
 
     /** Moves typed bytes that wait, at most {@code length}; returns how many. */
     int input(MutableDirectBuffer into, int offset, int length);
 
-    /** Has somebody told, from any thread, that typed bytes wait; one at most. What waits already is not told. */
+    /**
+     * Sets the single listener that is called, on any thread, when input arrives. It is not called for input that is
+     * already buffered.
+     */
     void onInput(Runnable listener);
 
-    /** Frees what it holds; more than once is no error. */
+    /** Releases the resources. Idempotent. */
     @Override
     default void close() {}
 }

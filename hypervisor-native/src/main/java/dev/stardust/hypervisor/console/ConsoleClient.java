@@ -3,7 +3,7 @@ package dev.stardust.hypervisor.console;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.UnixSocket;
 
-/** Somebody who is attached to a console. */
+/** One client connection to a guest's console socket. */
 final class ConsoleClient {
     private final int fd;
 
@@ -13,7 +13,7 @@ final class ConsoleClient {
     /** Whether there may be something to read. */
     private boolean readable = true;
 
-    /** Whether it sees no more; what it typed before is still read. */
+    /** Whether output can no longer be sent to the client. Its remaining input is still read. */
     private boolean blind;
 
     /** Attaches at a position of the output. */
@@ -32,7 +32,7 @@ final class ConsoleClient {
         blind |= hungUp;
     }
 
-    /** Takes what was typed, as far as there is room. One that types no more still sees. */
+    /** Reads the client's input while the queue has space. A client that has closed its input still receives output. */
     void read(InputQueue input) {
         while (readable && !input.isFull()) {
             long received = input.receive(fd);

@@ -8,7 +8,10 @@ import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A thread that moves bytes between many consoles and their clients. It never waits for a client or a guest. */
+/**
+ * An event loop thread that moves data between many guest consoles and their clients. It never blocks on a client or a
+ * guest.
+ */
 public final class ConsoleLoop implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ConsoleLoop.class);
     private static final int EVENTS = 64;
@@ -79,8 +82,8 @@ public final class ConsoleLoop implements AutoCloseable {
             try {
                 server.ready((int) token, conditions);
             } catch (RuntimeException e) {
-                // One console's trouble is none of the others'.
-                LOG.error("a console failed", e);
+                // One console's failure must not affect the others.
+                LOG.error("cannot handle an event on a guest console", e);
             }
         }
     }

@@ -15,10 +15,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A guest's console as a unix socket of mode 0600: plain bytes both ways, for several clients at once. Each sees what
- * the guest prints from then on and types into the same guest; what is printed also goes to a log. A client that does
- * not keep up skips what is older than {@link OutputRing#CAPACITY}: it never delays the guest. A guest that does not
- * fetch what is typed holds up the clients once {@link InputQueue#CAPACITY} wait.
+ * Exposes a guest's console as a Unix socket of mode 0600 that carries raw bytes for several clients. Each client
+ * receives the output from the time it connects, and can send input. Output is also written to a log. A slow client
+ * never delays the guest: it loses output that is more than {@link OutputRing#CAPACITY} bytes old. Clients block once
+ * the guest has {@link InputQueue#CAPACITY} bytes of unread input.
  */
 public final class ConsoleServer implements ConsoleBackend {
     static final int MAX_CLIENTS = 16;
@@ -136,7 +136,7 @@ public final class ConsoleServer implements ConsoleBackend {
     private void accept() {
         for (int fd = UnixSocket.accept(listener); fd >= 0; fd = UnixSocket.accept(listener)) {
             if (clients.size() == MAX_CLIENTS) {
-                LOG.warn("refused to attach to the console {}: {} are attached", path, MAX_CLIENTS);
+                LOG.warn("refused a client of the console {}: the limit of {} attached clients is reached", path, MAX_CLIENTS);
                 Libc.C.close(fd);
                 continue;
             }

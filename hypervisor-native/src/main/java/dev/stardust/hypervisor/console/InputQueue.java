@@ -5,7 +5,7 @@ import java.nio.ByteBuffer;
 import org.agrona.MutableDirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
-/** Typed bytes that the guest has not fetched yet, at most {@link #CAPACITY}. */
+/** Buffers up to {@link #CAPACITY} bytes of console input that the guest has not read yet. */
 final class InputQueue {
     static final int CAPACITY = 4096;
 

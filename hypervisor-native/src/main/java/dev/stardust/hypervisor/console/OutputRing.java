@@ -5,7 +5,7 @@ import java.nio.ByteBuffer;
 import org.agrona.DirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
-/** The newest bytes that a guest printed, by their position in all that it printed. */
+/** A ring buffer of a guest's most recent console output, addressed by position in the whole output stream. */
 final class OutputRing {
     static final int CAPACITY = 64 << 10;
 

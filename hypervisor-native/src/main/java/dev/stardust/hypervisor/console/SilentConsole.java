@@ -3,21 +3,21 @@ package dev.stardust.hypervisor.console;
 import org.agrona.DirectBuffer;
 import org.agrona.MutableDirectBuffer;
 
-/** A console's end where nobody is: what is printed is gone, nothing is typed. */
+/** A console backend that discards all output and provides no input. */
 public final class SilentConsole implements ConsoleBackend {
     @Override
     public void output(byte value) {
-        // Nobody reads.
+        // Output is discarded.
     }
 
     @Override
     public void output(DirectBuffer from, int offset, int length) {
-        // Nobody reads.
+        // Output is discarded.
     }
 
     @Override
     public void flush() {
-        // Nothing is kept.
+        // Nothing is buffered.
     }
 
     @Override
@@ -27,6 +27,6 @@ public final class SilentConsole implements ConsoleBackend {
 
     @Override
     public void onInput(Runnable listener) {
-        // Nobody types.
+        // There is never any input.
     }
 }

@@ -19,7 +19,10 @@ import org.agrona.concurrent.UnsafeBuffer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** What {@link ConsoleServer} is, for hosts without epoll: two threads for each client. */
+/**
+ * A variant of {@link ConsoleServer} for hosts without epoll. It serves a guest's console on a Unix socket with two
+ * threads per client.
+ */
 public final class ThreadedConsole implements ConsoleBackend {
     private static final Logger LOG = LoggerFactory.getLogger(ThreadedConsole.class);
     private static final int PIECE_BYTES = 4096;
@@ -57,12 +60,12 @@ public final class ThreadedConsole implements ConsoleBackend {
                 }
             }
         } catch (IOException e) {
-            LOG.warn("the console {} takes no more clients: {}", path, e.getMessage());
+            LOG.warn("the console {} stopped accepting clients: {}", path, e.getMessage());
         }
     }
 
     private void welcome(Client client) {
-        // One that is gone looks like one that types no more, until something is printed.
+        // Until output is sent, a disconnected client looks like one that has only closed its input.
         if (clients.size() == ConsoleServer.MAX_CLIENTS) {
             clients.stream()
                     .filter(other -> !other.typing.isAlive())

@@ -1,2 +1,2 @@
-/** Sockets to the consoles of guests. */
+/** Unix socket servers that let clients attach to a guest's console. */
 package dev.stardust.hypervisor.console;

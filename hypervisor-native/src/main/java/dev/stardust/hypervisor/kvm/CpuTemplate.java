@@ -6,13 +6,13 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The CPU that a guest is shown. A guest that was shown a level of the x86-64 psABI (chapter 3.1.1, "Processor
- * Architecture") can move to any host of the same vendor that has the level; one that was shown the host's CPU only to
- * hosts with all its features.
+ * The CPU model presented to a guest. A guest that uses an x86-64 psABI level (chapter 3.1.1, "Processor Architecture")
+ * can migrate to any host of the same vendor that supports that level. A guest that uses the host's CPU model can
+ * migrate only to hosts that have all its features.
  *
- * <p>A level has the psABI's features and what every guest under KVM has (x2APIC, TSC deadline timer, KVM's own leaves),
- * nothing else: no AES, no invariant TSC (time comes by kvm-clock, as the TSC's frequency may change), and no bits of
- * mitigations, so that kernels take those that need none.
+ * <p>A level contains only the psABI's features and those that every KVM guest has (x2APIC, TSC deadline timer, KVM's
+ * own leaves). It has no AES. It has no invariant TSC, because the TSC frequency may change, so the guest keeps time
+ * with kvm-clock. It has no mitigation bits, so the guest kernel selects mitigations that need no CPU support.
  */
 public enum CpuTemplate {
     /**
@@ -32,10 +32,12 @@ public enum CpuTemplate {
     /** SYSCALL, NX, LM. */
     private static final int BASELINE_AMD_EDX = 0x2010_0800;
 
-    /** What all such CPUs have beside: VME to MCE, APIC, SEP, MTRR to PAT, PSE36, CLFSH. */
+    /**
+     * Features that all x86-64 CPUs have in addition to the baseline: VME to MCE, APIC, SEP, MTRR to PAT, PSE36, CLFSH.
+     */
     private static final int COMMON_EDX = 0x000b_fbff;
 
-    /** On AMD the first register's bits come again here. */
+    /** AMD CPUs repeat these bits of leaf 1 EDX in the extended leaf. */
     private static final int COMMON_AMD_EDX = 0x0183_f3ff;
 
     /** X2APIC, TSC deadline, hypervisor. */
@@ -90,24 +92,24 @@ public enum CpuTemplate {
         this.amdEcx = amdEcx;
     }
 
-    /** As users write it, and compilers and glibc name the levels: x86-64-v2. */
+    /** Returns the name that users, compilers and glibc use for the level, such as x86-64-v2. */
     public String label() {
         return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
-    /** The one with that {@link #label}. */
+    /** Returns the template with the given {@link #label}. */
     public static Optional<CpuTemplate> labelled(String label) {
         return Stream.of(values())
                 .filter(template -> template.label().equals(label))
                 .findFirst();
     }
 
-    /** The labels of all. */
+    /** Returns the labels of all templates. */
     public static List<String> labels() {
         return Stream.of(values()).map(CpuTemplate::label).toList();
     }
 
-    /** The levels that a host has not whose KVM offers that. */
+    /** Returns the levels that a host does not support, given the CPUID leaves that its KVM offers. */
     public static List<CpuTemplate> lackedBy(Cpuid host) {
         return Stream.of(values())
                 .filter(template -> template != HOST && template.level().missingOn(host) != null)
@@ -115,10 +117,10 @@ public enum CpuTemplate {
     }
 
     /**
-     * The leaves of this CPU on a host.
+     * Computes the CPUID leaves of this template on a host.
      *
-     * @param host what KVM offers there
-     * @throws KvmException naming what the host lacks
+     * @param host the leaves that the host's KVM supports
+     * @throws KvmException if the host lacks a feature; the message names it
      */
     public Cpuid applyTo(Cpuid host) {
         if (this == HOST) {
@@ -143,7 +145,7 @@ public enum CpuTemplate {
         };
     }
 
-    /** What a host must have. */
+    /** Returns the feature bits that a host must support for this level. */
     private Cpuid level() {
         return new Cpuid(List.of(
                 CpuidLeaf.of(1, 0, 0, basicEcx, BASELINE_EDX),
@@ -157,7 +159,7 @@ public enum CpuTemplate {
             return leaf;
         }
         return switch (leaf.function()) {
-            // Vendor, caches, topology and names: they tell nothing that an instruction depends on.
+            // Vendor, cache, topology and name leaves pass through, because no instruction depends on them.
             case 0, 2, 4, 0xb, 0x1f -> leaf;
             case 0x8000_0000, 0x8000_0002, 0x8000_0003, 0x8000_0004, 0x8000_0005, 0x8000_0006 -> leaf;
             case 0x8000_001d, 0x8000_001e -> leaf;

@@ -4,8 +4,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * One vCPU among those of its machine: one package of single-threaded cores that share the last-level cache, APIC ids
- * from 0 up. (Intel SDM volume 2, CPUID leaves 1, 4 and 0xb; AMD APM volume 3, appendix E.)
+ * Writes a vCPU's position in the CPU topology into its CPUID leaves. The topology is one package of single-threaded
+ * cores that share the last-level cache, with APIC ids starting at 0. See Intel SDM volume 2, CPUID leaves 1, 4 and
+ * 0xb, and AMD APM volume 3, appendix E.
  *
  * @param id the vCPU's APIC id
  * @param vcpus number of APIC ids
@@ -14,7 +15,7 @@ record CpuTopology(int id, int vcpus) {
     /** Leaf 1 EDX: more than one logical processor in the package. */
     static final int HYPER_THREADING = 1 << 28;
 
-    /** Leaf 0x8000_0001 ECX: those are cores, not threads. */
+    /** Leaf 0x8000_0001 ECX: the logical processors are cores, not threads. */
     static final int CMP_LEGACY = 1 << 1;
 
     private static final int LEAF_TOPOLOGY = 0xb;
@@ -37,7 +38,7 @@ record CpuTopology(int id, int vcpus) {
         boolean isAmd = vendor != null && (vendor.ebx() == AMD_VENDOR_EBX || vendor.ebx() == HYGON_VENDOR_EBX);
         List<CpuidLeaf> leaves = new ArrayList<>();
         for (CpuidLeaf leaf : cpuid.leaves()) {
-            // KVM's own have no levels, or those of the host. Without 0x1f guests take 0xb.
+            // KVM's topology leaves are empty or describe the host, so drop them. Without leaf 0x1f, guests use 0xb.
             if (leaf.function() != LEAF_TOPOLOGY && leaf.function() != LEAF_TOPOLOGY_V2) {
                 leaves.add(applyTo(leaf, isAmd));
             }
@@ -71,7 +72,7 @@ record CpuTopology(int id, int vcpus) {
         };
     }
 
-    /** Bits of an APIC id that tell the cores apart. */
+    /** Returns the number of APIC id bits that identify the core. */
     private int idBits() {
         return Integer.SIZE - Integer.numberOfLeadingZeros(vcpus - 1);
     }
@@ -80,13 +81,16 @@ record CpuTopology(int id, int vcpus) {
         return vcpus > 1 ? register | severalBit : register & ~severalBit;
     }
 
-    /** EAX of a cache leaf with the number of vCPUs, less one, that share the cache. */
+    /** Sets the number of vCPUs that share the cache, minus one, in the EAX value of a cache leaf. */
     private int sharers(int eax) {
         boolean isLast = ((eax >> CACHE_LEVEL_SHIFT) & CACHE_LEVEL_MASK) >= LAST_CACHE_LEVEL;
         return (eax & ~(CACHE_SHARERS_MASK << CACHE_SHARERS_SHIFT)) | (isLast ? (vcpus - 1) << CACHE_SHARERS_SHIFT : 0);
     }
 
-    /** EAX of Intel's cache leaf with the number of cores, less one; zero ends the list of caches and stays. */
+    /**
+     * Sets the number of cores, minus one, in the EAX value of Intel's cache leaf. Zero terminates the cache list and
+     * is preserved.
+     */
     private int cores(int eax) {
         int cores = eax == 0 ? 0 : Math.min(vcpus - 1, CORES_MASK);
         return (eax & ~(CORES_MASK << CORES_SHIFT)) | (cores << CORES_SHIFT);

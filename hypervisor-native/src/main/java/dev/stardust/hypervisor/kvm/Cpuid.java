@@ -10,18 +10,20 @@ import java.util.function.UnaryOperator;
 import org.agrona.DirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
-/** What CPUID says, leaf by leaf, to a guest or of a host. */
+/** An immutable list of CPUID leaves: those presented to a guest, or those that a host supports. */
 public final class Cpuid {
     /** Leaf 1 ECX: runs under a hypervisor. */
     static final int HYPERVISOR = 1 << 31;
 
     private static final int MAX_ENTRIES = 4096;
 
-    // Bits that do not tell what the CPU can do: they follow CR4.
+    // These bits mirror CR4 and do not describe a CPU feature.
     private static final int OSXSAVE = 1 << 27;
     private static final int OSPKE = 1 << 4;
 
-    /** Leaves and registers that hold feature bits: what a guest has seen there must stay true. */
+    /**
+     * The CPUID registers that hold feature bits. A feature that a guest has seen must stay available after a restore.
+     */
     private enum Features {
         BASIC_ECX(1, Register.ECX, HYPERVISOR | OSXSAVE),
         BASIC_EDX(1, Register.EDX, CpuTopology.HYPER_THREADING),
@@ -56,14 +58,14 @@ public final class Cpuid {
     }
 
     /**
-     * Takes the leaves out of a {@code struct kvm_cpuid2} and its entries.
+     * Copies the leaves from a {@code struct kvm_cpuid2} and its entries.
      *
-     * @throws KvmException if the list is shorter than it says
+     * @throws KvmException if the entry count is invalid or exceeds the buffer
      */
     public static Cpuid copyOf(DirectBuffer list) {
         int count = list.capacity() < KvmCpuid2.SIZE ? -1 : list.getInt(KvmCpuid2.NENT, ByteOrder.LITTLE_ENDIAN);
         if (count < 1 || count > MAX_ENTRIES || sizeOf(count) > list.capacity()) {
-            throw new KvmException("a CPUID list of " + list.capacity() + " bytes and " + count + " entries", 0);
+            throw new KvmException("an invalid CPUID list (" + count + " entries in " + list.capacity() + " bytes)", 0);
         }
         List<CpuidLeaf> leaves = new ArrayList<>();
         for (int i = 0; i < count; i++) {
@@ -84,7 +86,7 @@ public final class Cpuid {
         return KvmCpuid2.ENTRIES + count * KvmCpuidEntry2.SIZE;
     }
 
-    /** The leaves as {@code struct kvm_cpuid2} with its entries, in native memory. */
+    /** Returns the leaves as a {@code struct kvm_cpuid2} with its entries, in native memory. */
     public UnsafeBuffer struct() {
         UnsafeBuffer list = KvmFd.struct(sizeOf(leaves.size()));
         list.putInt(KvmCpuid2.NENT, leaves.size());
@@ -103,10 +105,11 @@ public final class Cpuid {
     }
 
     /**
-     * These leaves as a vCPU sees them: under a hypervisor, with its own APIC id, one of so many cores of one package.
+     * Returns these leaves adjusted for one vCPU: with the hypervisor bit, the vCPU's APIC id and a single-package
+     * topology.
      *
-     * @param id the vCPU's, which is its APIC id
-     * @param vcpus most vCPUs that the machine may have
+     * @param id the vCPU's index, which is also its APIC id
+     * @param vcpus the machine's maximum number of vCPUs
      */
     public Cpuid forVcpu(int id, int vcpus) {
         return new CpuTopology(id, vcpus)
@@ -117,9 +120,9 @@ public final class Cpuid {
     }
 
     /**
-     * What a guest that has seen these leaves would miss on a host that offers {@code host}.
+     * Checks that a host offers every feature in these leaves.
      *
-     * @return a text naming the first leaf and bits that are missing, or null if there are none
+     * @return a description of the first leaf with missing bits, or null if nothing is missing
      */
     public String missingOn(Cpuid host) {
         for (Features f : Features.values()) {
@@ -136,7 +139,7 @@ public final class Cpuid {
         return leaves;
     }
 
-    /** The leaf of that function and index, or null. */
+    /** Returns the leaf with the given function and index, or null. */
     CpuidLeaf leaf(int function, int index) {
         for (CpuidLeaf leaf : leaves) {
             if (leaf.function() == function && leaf.index() == index) {
@@ -146,7 +149,7 @@ public final class Cpuid {
         return null;
     }
 
-    /** These leaves, each replaced by what the change makes of it. */
+    /** Returns a copy with {@code change} applied to each leaf. */
     Cpuid map(UnaryOperator<CpuidLeaf> change) {
         return new Cpuid(leaves.stream().map(change).toList());
     }

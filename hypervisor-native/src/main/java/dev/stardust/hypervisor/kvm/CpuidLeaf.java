@@ -1,17 +1,17 @@
 package dev.stardust.hypervisor.kvm;
 
 /**
- * What CPUID answers for one function and index: {@code struct kvm_cpuid_entry2}.
+ * The result of the CPUID instruction for one function and index ({@code struct kvm_cpuid_entry2}).
  *
- * @param function EAX of the question
- * @param index ECX of the question, where it matters
- * @param flags {@link #INDEXED} if the index matters
+ * @param function the input in EAX
+ * @param index the input in ECX, for functions that have subleaves
+ * @param flags {@link #INDEXED} if the index is significant
  */
 record CpuidLeaf(int function, int index, int flags, int eax, int ebx, int ecx, int edx) {
     /** {@code KVM_CPUID_FLAG_SIGNIFICANT_INDEX}. */
     static final int INDEXED = 1;
 
-    /** The registers of an answer. */
+    /** The output registers of the CPUID instruction. */
     enum Register {
         EAX,
         EBX,
@@ -19,7 +19,7 @@ record CpuidLeaf(int function, int index, int flags, int eax, int ebx, int ecx, 
         EDX
     }
 
-    /** A leaf without indices. */
+    /** Creates a leaf that has no subleaves. */
     static CpuidLeaf of(int function, int eax, int ebx, int ecx, int edx) {
         return new CpuidLeaf(function, 0, 0, eax, ebx, ecx, edx);
     }

@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
 
-/** Opens the device file of KVM, or says why not and what to do. */
+/** Opens {@code /dev/kvm}. On failure, the exception explains the cause and how to fix it. */
 final class KvmDevice {
     private KvmDevice() {}
 
@@ -24,8 +24,7 @@ final class KvmDevice {
 
     static String advice(Path device, int errno) {
         if (!Files.exists(device)) {
-            return "it is not there. Load the kernel module (modprobe kvm_intel or kvm_amd); if that fails, turn on"
-                    + " virtualization in the firmware, or nested virtualization if this host is a VM";
+            return "the device does not exist. Load the kernel module (modprobe kvm_intel or kvm_amd). If that" + " fails, enable virtualization in the firmware, or nested virtualization if this host is a" + " VM";
         }
         if (errno != Errno.EACCES && errno != Errno.EPERM) {
             return Errno.text(errno);

@@ -1,6 +1,6 @@
 package dev.stardust.hypervisor.kvm;
 
-/** A call to KVM failed; the message names the call, the error and, where known, what mends it. */
+/** Thrown when a KVM call fails. The message names the call, the error and, if known, the fix. */
 public final class KvmException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
@@ -11,7 +11,7 @@ public final class KvmException extends RuntimeException {
         this.errno = errno;
     }
 
-    /** The error number, 0 if the kernel gave none. */
+    /** Returns the errno value, or 0 if the error did not come from the kernel. */
     public int errno() {
         return errno;
     }

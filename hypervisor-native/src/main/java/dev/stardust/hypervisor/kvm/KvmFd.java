@@ -6,7 +6,7 @@ import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
-/** A descriptor that ioctls of KVM go to. Owned by one object, closed once. */
+/** Base class for a file descriptor that accepts KVM ioctls. The object owns the descriptor and closes it once. */
 abstract class KvmFd implements AutoCloseable {
     private final int fd;
     private boolean closed;
@@ -19,16 +19,16 @@ abstract class KvmFd implements AutoCloseable {
         return fd;
     }
 
-    /** Zeroed native memory for a kernel structure. */
+    /** Allocates zeroed native memory for a kernel structure. */
     static UnsafeBuffer struct(int size) {
         return new UnsafeBuffer(ByteBuffer.allocateDirect(size));
     }
 
     /**
-     * Does an ioctl whose argument is a number or an address.
+     * Issues an ioctl whose argument is a number or an address.
      *
-     * @return what the kernel returned, not negative
-     * @throws KvmException naming the ioctl and the error
+     * @return the kernel's result, never negative
+     * @throws KvmException if the ioctl fails
      */
     final int call(KvmIoctl request, long argument) {
         int result;
@@ -42,7 +42,7 @@ abstract class KvmFd implements AutoCloseable {
         return result;
     }
 
-    /** Does an ioctl on a structure in native memory, as {@link #call(KvmIoctl, long)}. */
+    /** Like {@link #call(KvmIoctl, long)}, with a structure in native memory as the argument. */
     final int call(KvmIoctl request, UnsafeBuffer struct) {
         if (struct.byteArray() != null) {
             throw new IllegalArgumentException(request + " needs native memory");

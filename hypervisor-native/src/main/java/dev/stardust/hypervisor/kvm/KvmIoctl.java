@@ -1,8 +1,8 @@
 package dev.stardust.hypervisor.kvm;
 
 /**
- * The ioctls of {@code <linux/kvm.h>} that this VMM uses. A number is computed as {@code <asm-generic/ioctl.h>} does it:
- * direction in bits 30-31, argument size in 16-29, type 0xAE in 8-15, number in 0-7.
+ * The ioctls of {@code <linux/kvm.h>} that this VMM uses. Request numbers are encoded as in {@code
+ * <asm-generic/ioctl.h>}: direction in bits 30-31, argument size in 16-29, type 0xAE in 8-15, number in 0-7.
  */
 public enum KvmIoctl {
     KVM_GET_API_VERSION(Direction.NONE, 0x00, 0),
@@ -61,12 +61,12 @@ public enum KvmIoctl {
         number = (direction.bits << 30) | ((long) size << 16) | (TYPE << 8) | nr;
     }
 
-    /** The request number that goes to {@code ioctl(2)}. */
+    /** Returns the request number for {@code ioctl(2)}. */
     public long number() {
         return number;
     }
 
-    /** Which way the argument goes, seen from user space. */
+    /** The direction in which an ioctl's argument is copied, seen from user space. */
     private enum Direction {
         NONE(0),
         WRITE(1),

@@ -2,7 +2,7 @@ package dev.stardust.hypervisor.kvm;
 
 import org.agrona.concurrent.UnsafeBuffer;
 
-/** One input of the interrupt controllers in the kernel. Setting it allocates nothing. */
+/** One input line of KVM's in-kernel interrupt controllers. Setting its level does not allocate. */
 public final class KvmIrqLine {
     private final KvmVm vm;
     private final UnsafeBuffer line = KvmFd.struct(KvmStructs.KvmIrqLevel.SIZE);

@@ -1,8 +1,8 @@
 package dev.stardust.hypervisor.kvm;
 
 /**
- * Offsets in bytes inside {@code struct kvm_run}, the page that a vCPU shares with user space. A class inside is a member
- * of the union that tells about an exit. Compared with the header by the layout test.
+ * Byte offsets in {@code struct kvm_run}, the page that a vCPU shares with user space. Each nested class is a member of
+ * the union that describes a VM exit. A test compares the offsets with the kernel header.
  */
 final class KvmRunLayout {
     static final int REQUEST_INTERRUPT_WINDOW = 0;

@@ -1,9 +1,9 @@
 package dev.stardust.hypervisor.kvm;
 
 /**
- * Sizes and field offsets in bytes of the structures of {@code <linux/kvm.h>} for x86-64, in the kernel's field order.
- * A class is the structure of the same name ({@code KvmRegs} is {@code kvm_regs}), a class inside it a member that is
- * itself a structure, a constant a field. The layout test compiles the header and compares all of them.
+ * Sizes and field offsets, in bytes, of the x86-64 structures in {@code <linux/kvm.h>}, in the kernel's field order.
+ * Each nested class mirrors the structure of the same name ({@code KvmRegs} is {@code kvm_regs}), and each constant
+ * mirrors a field. A test compiles the header and compares all values.
  */
 public final class KvmStructs {
     private KvmStructs() {}
@@ -86,7 +86,7 @@ public final class KvmStructs {
         private KvmSregs() {}
     }
 
-    /** As {@code kvm_sregs}, with the PDPTRs in place of the interrupt bitmap. */
+    /** Layout of {@code kvm_sregs2}: {@code kvm_sregs} with the PDPTRs in place of the interrupt bitmap. */
     public static final class KvmSregs2 {
         public static final int FLAGS = KvmSregs.INTERRUPT_BITMAP;
         public static final int PDPTRS = FLAGS + 8;
@@ -136,7 +136,7 @@ public final class KvmStructs {
         private KvmIrqchip() {}
     }
 
-    /** Head of a list of MSR entries. */
+    /** Header of a list of MSR entries. */
     public static final class KvmMsrs {
         public static final int NMSRS = 0;
         public static final int ENTRIES = NMSRS + 8;
@@ -154,7 +154,7 @@ public final class KvmStructs {
         private KvmMsrEntry() {}
     }
 
-    /** Head of a list of MSR numbers. */
+    /** Header of a list of MSR numbers. */
     public static final class KvmMsrList {
         public static final int NMSRS = 0;
         public static final int INDICES = NMSRS + 4;
@@ -177,7 +177,7 @@ public final class KvmStructs {
         private KvmVcpuEvents() {}
     }
 
-    /** Runnable, halted or waiting for INIT or SIPI. */
+    /** A vCPU's multiprocessing state: runnable, halted, or waiting for INIT or SIPI. */
     public static final class KvmMpState {
         public static final int MP_STATE = 0;
         public static final int SIZE = MP_STATE + 4;
@@ -230,7 +230,7 @@ public final class KvmStructs {
         private KvmUserspaceMemoryRegion() {}
     }
 
-    /** What a PIT is made with. */
+    /** Options for creating the in-kernel interval timer (PIT). */
     public static final class KvmPitConfig {
         public static final int FLAGS = 0;
         public static final int SIZE = FLAGS + 64;
@@ -249,7 +249,7 @@ public final class KvmStructs {
         private KvmIrqfd() {}
     }
 
-    /** An eventfd that a guest's write signals. */
+    /** An eventfd that is signalled when the guest writes to a given address. */
     public static final class KvmIoeventfd {
         public static final int DATAMATCH = 0;
         public static final int ADDR = DATAMATCH + 8;
@@ -270,7 +270,7 @@ public final class KvmStructs {
         private KvmIrqLevel() {}
     }
 
-    /** Where the dirty bitmap of a slot goes. */
+    /** A memory slot and the buffer that receives its dirty bitmap. */
     public static final class KvmDirtyLog {
         public static final int SLOT = 0;
         public static final int DIRTY_BITMAP = SLOT + 8;
@@ -279,7 +279,7 @@ public final class KvmStructs {
         private KvmDirtyLog() {}
     }
 
-    /** Head of a list of CPUID entries. */
+    /** Header of a list of CPUID entries. */
     public static final class KvmCpuid2 {
         public static final int NENT = 0;
         public static final int ENTRIES = NENT + 8;

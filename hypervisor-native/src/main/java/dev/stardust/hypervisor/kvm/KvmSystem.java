@@ -5,7 +5,8 @@ import java.nio.file.Path;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * {@code /dev/kvm}: what this host's KVM can do, and the maker of virtual machines. Those live on when it is closed.
+ * A handle to {@code /dev/kvm} that reports the host's KVM capabilities and creates VMs. The VMs stay usable after this
+ * handle is closed.
  */
 public final class KvmSystem extends KvmFd {
     private static final Path DEVICE = Path.of("/dev/kvm");
@@ -15,7 +16,7 @@ public final class KvmSystem extends KvmFd {
     private static final int CAP_TSC_DEADLINE_TIMER = 72;
     private static final int TSC_DEADLINE = 1 << 24;
 
-    /** {@code KVM_CAP_*} that this VMM cannot do without. */
+    /** The {@code KVM_CAP_*} capabilities that this VMM requires. */
     private enum Need {
         IRQCHIP(0),
         USER_MEMORY(3),
@@ -58,12 +59,12 @@ public final class KvmSystem extends KvmFd {
         try {
             int version = call(KvmIoctl.KVM_GET_API_VERSION, 0);
             if (version != API_VERSION) {
-                throw new KvmException("KVM has API version " + version + ", not " + API_VERSION, 0);
+                throw new KvmException("KVM has API version " + version + ", but Stardust requires version " + API_VERSION, 0);
             }
             for (Need need : Need.values()) {
                 if (call(KvmIoctl.KVM_CHECK_EXTENSION, need.number) == 0) {
                     throw new KvmException(
-                            "this host's KVM lacks KVM_CAP_" + need + "; it takes a kernel of 5.14 or newer", 0);
+                            "this host's KVM lacks KVM_CAP_" + need + ". Upgrade the host to Linux 5.14 or newer", 0);
                 }
             }
             runSize = call(KvmIoctl.KVM_GET_VCPU_MMAP_SIZE, 0);
@@ -76,15 +77,17 @@ public final class KvmSystem extends KvmFd {
     }
 
     /**
-     * Opens {@code /dev/kvm} and checks that it can do what is needed.
+     * Opens {@code /dev/kvm} and checks the required capabilities.
      *
-     * @throws KvmException if it is missing, not allowed or too old; the text says what mends it
+     * @throws KvmException if KVM is missing, inaccessible or too old; the message gives the fix
      */
     public static KvmSystem open() {
         return open(DEVICE);
     }
 
-    /** Whether there is a device that this process may open, which tells nothing of what KVM can do. Does not open it. */
+    /**
+     * Returns whether this process has permission to open {@code /dev/kvm}. Does not open it or check its capabilities.
+     */
     public static boolean mayBeOpened() {
         return Files.isReadable(DEVICE) && Files.isWritable(DEVICE);
     }
@@ -94,8 +97,9 @@ public final class KvmSystem extends KvmFd {
     }
 
     /**
-     * The one for all machines of this process, which is never closed: what it is asked when it is opened costs as much
-     * as some of a machine's building. Opened by the first call that can; throws as {@link #open}.
+     * Returns the instance shared by all machines of this process, which is never closed. Sharing it avoids repeating
+     * the capability queries, which would slow down each VM start. Opens the device on the first successful call, and
+     * throws like {@link #open}.
      */
     public static synchronized KvmSystem shared() {
         if (shared == null) {
@@ -104,12 +108,12 @@ public final class KvmSystem extends KvmFd {
         return shared;
     }
 
-    /** Makes an empty virtual machine. */
+    /** Creates an empty VM. */
     public KvmVm createVm() {
         return new KvmVm(call(KvmIoctl.KVM_CREATE_VM, 0), runSize, msrIndices);
     }
 
-    /** The CPUID leaves that KVM can give a guest with a local APIC on this host. */
+    /** Returns the CPUID leaves that KVM can offer on this host to a guest with a local APIC. */
     public Cpuid supportedCpuid() {
         return supportedCpuid;
     }
@@ -119,7 +123,7 @@ public final class KvmSystem extends KvmFd {
         list.putInt(KvmStructs.KvmCpuid2.NENT, MAX_CPUID_ENTRIES);
         call(KvmIoctl.KVM_GET_SUPPORTED_CPUID, list);
         Cpuid supported = Cpuid.copyOf(list);
-        // Left out by KVM, as it takes a local APIC in the kernel: machines here have one.
+        // KVM omits this bit because it requires an in-kernel local APIC. Our machines always have one.
         int deadline = call(KvmIoctl.KVM_CHECK_EXTENSION, CAP_TSC_DEADLINE_TIMER) != 0 ? TSC_DEADLINE : 0;
         int hidden = Boolean.getBoolean(NO_PV_EOI) ? PV_EOI : 0;
         return supported.map(leaf -> switch (leaf.function()) {
@@ -129,7 +133,7 @@ public final class KvmSystem extends KvmFd {
         });
     }
 
-    /** Numbers of the MSRs that make up a vCPU's state. */
+    /** Returns the indices of the MSRs that belong to a vCPU's state. */
     private int[] askMsrIndices() {
         UnsafeBuffer list = struct(KvmStructs.KvmMsrList.INDICES + MAX_MSRS * Integer.BYTES);
         list.putInt(KvmStructs.KvmMsrList.NMSRS, MAX_MSRS);

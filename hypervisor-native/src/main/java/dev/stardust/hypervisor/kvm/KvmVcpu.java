@@ -5,7 +5,10 @@ import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.MappedMemory;
 import org.agrona.concurrent.UnsafeBuffer;
 
-/** A vCPU of KVM. Its calls come from one thread at a time; only {@link #requestExit()} may come from any. */
+/**
+ * A handle to a KVM vCPU. Only one thread at a time may call it, except for {@link #requestExit()}, which is
+ * thread-safe.
+ */
 public final class KvmVcpu extends KvmFd {
     // Intel SDM volume 4, table 2-2.
     private static final int MISC_ENABLE = 0x1a0;
@@ -14,7 +17,7 @@ public final class KvmVcpu extends KvmFd {
     private static final long MTRR_ON = 1 << 11;
     private static final long WRITE_BACK = 6;
 
-    /** As much as KVM itself overlooks. */
+    /** The TSC frequency difference that KVM itself tolerates. */
     private static final int TSC_TOLERANCE_PPM = 250;
 
     private final int[] msrIndices;
@@ -31,11 +34,11 @@ public final class KvmVcpu extends KvmFd {
     }
 
     /**
-     * Runs the guest until it exits. An exit that was answered is finished first.
+     * Runs the guest until the next VM exit. KVM first completes the I/O of the previous exit.
      *
-     * @return true with {@link #exit()} telling why, or false if a signal or {@link #requestExit()} ended the run, or
-     *     the vCPU waits for another to start it
-     * @throws KvmException if the kernel refuses to run it
+     * @return true if {@link #exit()} describes a new exit; false if a signal or {@link #requestExit()} interrupted
+     *     the run, or if the vCPU is waiting to be started by another vCPU
+     * @throws KvmException if the kernel refuses to run the vCPU
      */
     public boolean run() {
         if (Libc.C.ioctl(fd(), KvmIoctl.KVM_RUN.number(), 0) >= 0) {
@@ -48,43 +51,47 @@ public final class KvmVcpu extends KvmFd {
         throw new KvmException("KVM_RUN failed: " + Errno.text(errno), errno);
     }
 
-    /** Why the last {@link #run()} came back. */
+    /** Returns the exit that ended the last {@link #run()}. */
     public VcpuExit exit() {
         return exit;
     }
 
-    /** Makes the next {@link #run()} return at once, until {@link #clearExitRequest()}. From any thread. */
+    /** Makes {@link #run()} return immediately until {@link #clearExitRequest()} is called. Thread-safe. */
     public void requestExit() {
         run.putByteVolatile(KvmRunLayout.IMMEDIATE_EXIT, (byte) 1);
     }
 
-    /** Takes {@link #requestExit()} back. */
+    /** Cancels {@link #requestExit()}. */
     public void clearExitRequest() {
         run.putByteVolatile(KvmRunLayout.IMMEDIATE_EXIT, (byte) 0);
     }
 
-    /** Sets what CPUID says; before the first run. */
+    /** Sets the vCPU's CPUID leaves. Must be called before the first run. */
     public void setCpuid(Cpuid cpuid) {
         call(KvmIoctl.KVM_SET_CPUID2, cpuid.struct());
     }
 
-    /** Tells the guest that it did not run for a while, so that its watchdogs do not bark; void if it uses no kvm-clock. */
+    /**
+     * Notifies the guest that it was paused, so that its watchdogs do not fire. Has no effect if the guest does not use
+     * kvm-clock.
+     */
     public void tellPaused() {
         if (Libc.C.ioctl(fd(), KvmIoctl.KVM_KVMCLOCK_CTRL.number(), 0) < 0 && Libc.errno() != Errno.EINVAL) {
             throw new KvmException("KVM_KVMCLOCK_CTRL failed: " + Errno.text(Libc.errno()), Libc.errno());
         }
     }
 
-    /** The frequency of the guest's TSC in kHz. */
+    /** Returns the guest's TSC frequency in kHz. */
     public int tscKhz() {
         return call(KvmIoctl.KVM_GET_TSC_KHZ, 0);
     }
 
     /**
-     * Lets the guest's TSC count as fast as where it was saved, if this host's differs by more than crystals do.
+     * Sets the guest's TSC to its saved frequency, unless this host's frequency is already within normal oscillator
+     * tolerance.
      *
-     * @param khz what it was there, or 0 if nobody knows
-     * @return whether it does now; a guest that takes its time from kvm-clock does not mind
+     * @param khz the saved frequency, or 0 if unknown
+     * @return false if the frequency could not be set, which is harmless for a guest that uses kvm-clock
      */
     public boolean keepTscKhz(int khz) {
         try {
@@ -98,25 +105,25 @@ public final class KvmVcpu extends KvmFd {
         }
     }
 
-    /** Fills a structure by one of the {@code KVM_GET_*} ioctls; its size must be the ioctl's. */
+    /** Fills a structure with a {@code KVM_GET_*} ioctl. The structure must have the size that the ioctl expects. */
     public void get(KvmIoctl request, UnsafeBuffer struct) {
         call(request, struct);
     }
 
-    /** Hands a structure to one of the {@code KVM_SET_*} ioctls; its size must be the ioctl's. */
+    /** Passes a structure to a {@code KVM_SET_*} ioctl. The structure must have the size that the ioctl expects. */
     public void set(KvmIoctl request, UnsafeBuffer struct) {
         call(request, struct);
     }
 
-    /** {@code kvm_msrs} with every MSR of the vCPU's state that can be read. */
+    /** Returns a {@code kvm_msrs} with every readable MSR of the vCPU's state. */
     public UnsafeBuffer getMsrs() {
         return new MsrList(this, msrIndices).read();
     }
 
     /**
-     * Sets saved MSRs.
+     * Restores saved MSRs.
      *
-     * @throws KvmException naming the first one that KVM does not take and the guest may need
+     * @throws KvmException if KVM rejects an MSR that the guest may need
      */
     public void setMsrs(UnsafeBuffer msrs) {
         MsrRestore.put(msrs, new MsrRestore.Access() {
@@ -133,8 +140,8 @@ public final class KvmVcpu extends KvmFd {
     }
 
     /**
-     * Sets MSRs as a PC's firmware leaves them: without it Linux takes string instructions for slow and leaves the page
-     * attribute table alone. A KVM that does not take them keeps its own.
+     * Sets the MSRs that PC firmware normally sets. Without them, Linux treats string instructions as slow and does not
+     * use the page attribute table. If KVM rejects them, its defaults remain.
      */
     public void setFirmwareMsrs() {
         UnsafeBuffer msr = struct(KvmStructs.KvmMsrs.ENTRIES + KvmStructs.KvmMsrEntry.SIZE);

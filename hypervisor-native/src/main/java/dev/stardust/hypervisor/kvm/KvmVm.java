@@ -7,9 +7,9 @@ import java.util.ArrayList;
 import java.util.List;
 import org.agrona.concurrent.UnsafeBuffer;
 
-/** A virtual machine of KVM. Closing it closes its vCPUs first. */
+/** A handle to a KVM virtual machine. Closing it closes its vCPUs first. */
 public final class KvmVm extends KvmFd {
-    /** Number of interrupt chips that {@link #getIrqchip} knows: two PICs and the IOAPIC. */
+    /** Number of interrupt chips that {@link #getIrqchip} accepts: two PICs and the IOAPIC. */
     public static final int IRQCHIPS = 3;
 
     private static final int LOG_DIRTY_PAGES = 1;
@@ -27,7 +27,10 @@ public final class KvmVm extends KvmFd {
         this.msrIndices = msrIndices;
     }
 
-    /** Gives KVM three pages and one page of guest-physical space that Intel CPUs need for real mode. */
+    /**
+     * Reserves the guest-physical pages that KVM needs for real mode on Intel CPUs: three for the TSS and one for the
+     * identity map.
+     */
     public void setTssAddress(long tssAddress, long identityMapAddress) {
         UnsafeBuffer address = struct(Long.BYTES);
         address.putLong(0, identityMapAddress);
@@ -36,10 +39,10 @@ public final class KvmVm extends KvmFd {
     }
 
     /**
-     * Sets or changes a memory slot.
+     * Creates or changes a memory slot.
      *
-     * @param region what the guest has there; it must stay mapped until the VM is closed
-     * @param logDirty whether the kernel notes the pages that the guest writes
+     * @param region the memory behind the slot; it must stay mapped until the VM is closed
+     * @param logDirty whether the kernel tracks the pages that the guest writes
      */
     public void setMemory(int slot, MemoryRegion region, boolean logDirty) {
         int flags = (region.kind() == Kind.ROM ? READ_ONLY : 0) | (logDirty ? LOG_DIRTY_PAGES : 0);
@@ -53,9 +56,9 @@ public final class KvmVm extends KvmFd {
     }
 
     /**
-     * Takes the slot's dirty bitmap, one bit a page, and clears it in the kernel at once.
+     * Fetches the slot's dirty bitmap and atomically clears it in the kernel.
      *
-     * @param bitmap native memory that has from {@code offset} on one bit a page, rounded up to 8 bytes
+     * @param bitmap native memory with one bit per page starting at {@code offset}, rounded up to 8 bytes
      */
     public void getDirtyLog(int slot, UnsafeBuffer bitmap, int offset) {
         UnsafeBuffer log = struct(KvmStructs.KvmDirtyLog.SIZE);
@@ -68,14 +71,14 @@ public final class KvmVm extends KvmFd {
         }
     }
 
-    /** Makes the PICs and the IOAPIC in the kernel; vCPUs made later have a local APIC. */
+    /** Creates the in-kernel PICs and IOAPIC. Each vCPU created afterwards has a local APIC. */
     public void createIrqchip() {
         call(KvmIoctl.KVM_CREATE_IRQCHIP, 0);
     }
 
     /**
-     * Makes a PC's interval timer (8254) in the kernel, with the port 0x61 that goes with it; after the interrupt chips.
-     * It costs a kernel thread.
+     * Creates the in-kernel 8254 interval timer and its port 0x61. Call this after {@link #createIrqchip}. The timer
+     * uses a kernel thread.
      */
     public void createPit() {
         UnsafeBuffer config = struct(KvmStructs.KvmPitConfig.SIZE);
@@ -83,19 +86,18 @@ public final class KvmVm extends KvmFd {
         call(KvmIoctl.KVM_CREATE_PIT2, config);
     }
 
-    /** Makes a vCPU. */
     public KvmVcpu createVcpu(int id) {
         KvmVcpu vcpu = new KvmVcpu(call(KvmIoctl.KVM_CREATE_VCPU, id), runSize, msrIndices);
         vcpus.add(vcpu);
         return vcpu;
     }
 
-    /** The wire to an input of the interrupt controllers. */
+    /** Returns a handle to one input line of the interrupt controllers. */
     public KvmIrqLine irqLine(int gsi) {
         return new KvmIrqLine(this, gsi);
     }
 
-    /** Lets an eventfd raise an edge on an interrupt line. */
+    /** Registers an eventfd that raises an edge-triggered interrupt on the given line. */
     public void addIrqfd(int eventFd, int gsi) {
         UnsafeBuffer irqfd = struct(KvmStructs.KvmIrqfd.SIZE);
         irqfd.putInt(KvmStructs.KvmIrqfd.FD, eventFd);
@@ -104,10 +106,11 @@ public final class KvmVm extends KvmFd {
     }
 
     /**
-     * Lets a guest's MMIO write of one value signal an eventfd instead of leaving to user space.
+     * Registers an eventfd that is signalled when the guest writes a given value to an MMIO address. Such a write does
+     * not exit to user space.
      *
-     * @param length bytes of the write
-     * @param value the value written
+     * @param length the size of the write in bytes
+     * @param value the value to match
      */
     public void addIoeventfd(int eventFd, long address, int length, long value) {
         UnsafeBuffer ioeventfd = struct(KvmStructs.KvmIoeventfd.SIZE);
@@ -119,7 +122,7 @@ public final class KvmVm extends KvmFd {
         call(KvmIoctl.KVM_IOEVENTFD, ioeventfd);
     }
 
-    /** The VM's {@code kvm_clock_data}. */
+    /** Returns the VM's {@code kvm_clock_data}. */
     public UnsafeBuffer getClock() {
         UnsafeBuffer clock = struct(KvmStructs.KvmClockData.SIZE);
         call(KvmIoctl.KVM_GET_CLOCK, clock);
@@ -133,7 +136,7 @@ public final class KvmVm extends KvmFd {
         call(KvmIoctl.KVM_SET_CLOCK, clock);
     }
 
-    /** The {@code kvm_irqchip} of a chip, 0 to 2. */
+    /** Returns the {@code kvm_irqchip} state of chip 0, 1 or 2. */
     public UnsafeBuffer getIrqchip(int chip) {
         UnsafeBuffer state = struct(KvmStructs.KvmIrqchip.SIZE);
         state.putInt(KvmStructs.KvmIrqchip.CHIP_ID, chip);
@@ -141,7 +144,7 @@ public final class KvmVm extends KvmFd {
         return state;
     }
 
-    /** Sets the {@code kvm_irqchip} that the structure names. */
+    /** Restores the {@code kvm_irqchip} state of the chip that the structure identifies. */
     public void setIrqchip(UnsafeBuffer state) {
         call(KvmIoctl.KVM_SET_IRQCHIP, state);
     }

@@ -2,7 +2,10 @@ package dev.stardust.hypervisor.kvm;
 
 import org.agrona.concurrent.UnsafeBuffer;
 
-/** Reads the MSRs of a vCPU. KVM lists some that this CPU does not have; reading stops at one, and it is left out. */
+/**
+ * Reads the model-specific registers (MSRs) of a vCPU. KVM lists some MSRs that the host's CPU lacks, and a batch read
+ * stops at the first of them. This class skips that MSR and continues.
+ */
 final class MsrList {
     private final KvmVcpu vcpu;
     private final int[] indices;
@@ -12,14 +15,14 @@ final class MsrList {
         this.indices = indices;
     }
 
-    /** {@code kvm_msrs} of exactly the entries that could be read. */
+    /** Returns a {@code kvm_msrs} that contains exactly the readable entries. */
     UnsafeBuffer read() {
         UnsafeBuffer result = KvmFd.struct(KvmStructs.KvmMsrs.ENTRIES + indices.length * KvmStructs.KvmMsrEntry.SIZE);
         int found = 0;
         for (int next = 0; next < indices.length; ) {
             int done = readFrom(next, result, found);
             found += done;
-            next += done + 1; // past the one that stopped it
+            next += done + 1; // Skip the unreadable MSR.
         }
         result.putInt(KvmStructs.KvmMsrs.NMSRS, found);
         UnsafeBuffer exact = KvmFd.struct(KvmStructs.KvmMsrs.ENTRIES + found * KvmStructs.KvmMsrEntry.SIZE);

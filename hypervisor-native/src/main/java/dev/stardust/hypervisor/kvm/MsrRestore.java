@@ -9,11 +9,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Puts saved MSRs into a vCPU, whose kernel may know others than the one that they were read with. KVM stops at the first
- * that it does not take; what a guest would not miss is left out then.
+ * Restores saved model-specific registers (MSRs) into a vCPU. The target kernel may support other MSRs than the source
+ * kernel did. KVM stops at the first MSR that it rejects, and this class skips that MSR if the guest does not depend on
+ * it.
  */
 final class MsrRestore {
-    /** The MSRs of a vCPU. Both take {@code kvm_msrs} and tell how many entries were done. */
+    /**
+     * Reads and writes a vCPU's MSRs. Both methods take a {@code kvm_msrs} and return the number of entries processed.
+     */
     interface Access {
         int get(UnsafeBuffer msrs);
 
@@ -31,12 +34,12 @@ final class MsrRestore {
     private MsrRestore() {}
 
     /**
-     * Sets them all.
+     * Restores all saved MSRs.
      *
-     * @throws KvmException naming the first one that this KVM does not take and the guest may need
+     * @throws KvmException if KVM rejects an MSR that the guest may need
      */
     static void put(UnsafeBuffer saved, Access vcpu) {
-        // A deadline is compared with the TSC when it is set.
+        // Set the TSC first and the deadline last, because KVM compares the deadline with the TSC when it is set.
         int[] order = IntStream.range(0, saved.getInt(KvmMsrs.NMSRS))
                 .boxed()
                 .sorted(Comparator.comparingInt(i -> rank(index(saved, i))))
@@ -72,7 +75,10 @@ final class MsrRestore {
         return some;
     }
 
-    /** One that was never used, that has this value already, or that only tells what the CPU can do, which guests ask once. */
+    /**
+     * Throws unless a rejected MSR can be skipped. It can be skipped if it is zero, if it already has the saved value,
+     * or if it only reports CPU capabilities, which guests read once.
+     */
     private static void requireDispensable(UnsafeBuffer msr, Access vcpu) {
         int index = index(msr, 0);
         long value = msr.getLong(entry(0) + KvmMsrEntry.DATA);
@@ -84,13 +90,10 @@ final class MsrRestore {
             boolean known = vcpu.get(msr) == 1;
             if (!known || msr.getLong(entry(0) + KvmMsrEntry.DATA) != value) {
                 throw new KvmException(
-                        "this host's KVM does not take " + name + " of the saved guest"
-                                + (known
-                                        ? ""
-                                        : ", which it does not know: it takes a kernel as new as where it was saved"),
+                        "this host's KVM rejects the CPU register " + name + " of the saved guest" + (known ? "" : ", because it does not support that register. Use a host whose kernel is at least as new as" + " the one that saved the guest"),
                         0);
             }
         }
-        LOG.debug("left out {}, which this host's KVM does not take", name);
+        LOG.debug("skipped {}, which this host's KVM rejects", name);
     }
 }

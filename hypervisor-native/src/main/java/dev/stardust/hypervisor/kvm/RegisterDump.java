@@ -9,9 +9,9 @@ import java.util.List;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * The registers of a vCPU that cannot go on, for whoever looks for the reason.
+ * A dump of a failed vCPU's registers, for diagnosis.
  *
- * @param text one line with all that tells where the vCPU is; numbers are hexadecimal
+ * @param text the general, segment and control registers on one line, in hexadecimal
  */
 public record RegisterDump(long rip, String text) {
     /** In the order of {@code kvm_regs}. */
@@ -20,9 +20,9 @@ public record RegisterDump(long rip, String text) {
             "r15", "rip", "rflags");
 
     /**
-     * Reads them.
+     * Reads the registers of a vCPU.
      *
-     * @throws KvmException if KVM does not tell
+     * @throws KvmException if KVM cannot read them
      */
     public static RegisterDump of(KvmVcpu vcpu) {
         UnsafeBuffer regs = struct(KvmRegs.SIZE);

@@ -3,11 +3,12 @@ package dev.stardust.hypervisor.kvm;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * Why a vCPU came back to user space: a flyweight over its {@code kvm_run} page, valid until the next
- * {@link KvmVcpu#run()}. Reading it allocates nothing. The accessors of one kind mean nothing for another.
+ * Describes a VM exit, that is, why a vCPU returned to user space. It is a flyweight over the vCPU's {@code kvm_run}
+ * page and is valid until the next {@link KvmVcpu#run()}. Reading it does not allocate. The IO and MMIO accessors are
+ * valid only for exits of their kind.
  */
 public final class VcpuExit {
-    /** The kinds of exit this VMM tells apart ({@code KVM_EXIT_*}). */
+    /** The VM exit reasons that this VMM distinguishes ({@code KVM_EXIT_*}). */
     public enum Kind {
         IO(2),
         HLT(5),
@@ -50,12 +51,11 @@ public final class VcpuExit {
         this.run = run;
     }
 
-    /** The kind of exit. */
     public Kind kind() {
         return Kind.of(reason());
     }
 
-    /** The kernel's number of the exit. */
+    /** Returns the kernel's numeric exit reason. */
     public int reason() {
         return run.getInt(KvmRunLayout.EXIT_REASON);
     }
@@ -80,13 +80,13 @@ public final class VcpuExit {
         return run.getInt(KvmRunLayout.Io.COUNT);
     }
 
-    /** IO: what the guest writes in access {@code n}. */
+    /** IO: returns the value that the guest writes in access {@code n}. */
     public long ioValue(int n) {
         int width = ioWidth();
         return get(ioDataOffset(n, width), width);
     }
 
-    /** IO: what the guest reads in access {@code n}. */
+    /** IO: sets the value that the guest reads in access {@code n}. */
     public void ioAnswer(int n, long value) {
         int width = ioWidth();
         put(ioDataOffset(n, width), width, value);
@@ -102,24 +102,27 @@ public final class VcpuExit {
         return run.getLong(KvmRunLayout.Mmio.PHYS_ADDR);
     }
 
-    /** MMIO: bytes of the access, 1 to 8 (an access across two pages comes as two of odd widths). */
+    /**
+     * MMIO: size of the access, 1 to 8 bytes. An access that crosses a page boundary arrives as two exits, which may
+     * have odd sizes.
+     */
     public int mmioWidth() {
         return Math.min(run.getInt(KvmRunLayout.Mmio.LEN), Long.BYTES);
     }
 
-    /** MMIO: what the guest writes, in the low bytes; the rest is zero. */
+    /** MMIO: returns the value that the guest writes, zero-extended. */
     public long mmioValue() {
         long value = run.getLong(KvmRunLayout.Mmio.DATA);
         int width = mmioWidth();
         return width >= Long.BYTES ? value : value & ((1L << (width * 8)) - 1);
     }
 
-    /** MMIO: what the guest reads. */
+    /** MMIO: sets the value that the guest reads. */
     public void mmioAnswer(long value) {
         run.putLong(KvmRunLayout.Mmio.DATA, value);
     }
 
-    /** A text for the user that names the exit and what the kernel tells about it. */
+    /** Returns a user-readable description of the exit, with the details that the kernel provides. */
     public String describe() {
         return switch (kind()) {
             case IO ->

@@ -1,2 +1,2 @@
-/** Linux's KVM: its calls, structures and handles. */
+/** Java bindings for Linux KVM: ioctls, structure layouts, handles for VMs and vCPUs, and CPU models. */
 package dev.stardust.hypervisor.kvm;

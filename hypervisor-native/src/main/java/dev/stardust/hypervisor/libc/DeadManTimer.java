@@ -5,11 +5,11 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * A timer of the kernel that kills this process, also one that is stopped or starved (timer_create(2)). Its clock goes on while the
- * machine sleeps.
+ * A kernel watchdog timer that kills this process with SIGKILL, even if the process is stopped or starved
+ * (timer_create(2)). Its clock keeps running while the host is suspended.
  */
 public final class DeadManTimer {
-    /** A time at which it never goes off. */
+    /** The value that disarms the timer. */
     public static final long NEVER = 0;
 
     private static final int TIMER_CREATE = 222;
@@ -30,7 +30,7 @@ public final class DeadManTimer {
 
     private final int id;
 
-    /** One that is not set. */
+    /** Creates a disarmed timer. */
     public DeadManTimer() {
         ByteBuffer event = struct(SIGEVENT_BYTES + Integer.BYTES).putInt(SIGNAL_AT, SIGKILL);
         long at = Libc.address(event);
@@ -45,7 +45,7 @@ public final class DeadManTimer {
         return time.getLong(0) * SECOND_NS + time.getLong(Long.BYTES);
     }
 
-    /** Goes off at that time, at once if it has passed, and not when it was to before. */
+    /** Sets the expiry time, replacing the previous one. A time in the past fires immediately. */
     public void set(long atNs) {
         ByteBuffer times = struct(2 * TIMESPEC_BYTES)
                 .putLong(TIMESPEC_BYTES, atNs / SECOND_NS)

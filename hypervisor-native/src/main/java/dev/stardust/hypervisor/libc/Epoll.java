@@ -4,7 +4,7 @@ import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
-/** An epoll(7) instance for descriptors that become ready, each with a 64-bit token. Waiting allocates nothing. */
+/** Wraps an epoll(7) instance that reports ready file descriptors by a 64-bit token. Waiting does not allocate. */
 public final class Epoll implements AutoCloseable {
     /** Conditions of a descriptor: there is something to read. */
     public static final int IN = 1;

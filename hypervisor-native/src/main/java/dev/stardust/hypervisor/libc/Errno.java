@@ -1,6 +1,6 @@
 package dev.stardust.hypervisor.libc;
 
-/** Error numbers of Linux, from {@code asm-generic/errno-base.h} and {@code errno.h}: those that we meet. */
+/** The Linux errno values that Stardust handles, from {@code asm-generic/errno-base.h} and {@code errno.h}. */
 public final class Errno {
     public static final int EPERM = 1;
     public static final int ENOENT = 2;
@@ -30,33 +30,33 @@ public final class Errno {
 
     private Errno() {}
 
-    /** Name and meaning, for people. */
+    /** Returns the error's name and a readable description. */
     public static String text(int errno) {
         return switch (errno) {
             case EPERM -> "EPERM, operation not permitted";
-            case ENOENT -> "ENOENT, no such file or folder";
+            case ENOENT -> "ENOENT, no such file or directory";
             case EINTR -> "EINTR, interrupted by a signal";
             case EIO -> "EIO, input or output error";
             case ENXIO -> "ENXIO, no such device or address";
             case EBADF -> "EBADF, bad file descriptor";
-            case EAGAIN -> "EAGAIN, not now";
+            case EAGAIN -> "EAGAIN, resource temporarily unavailable";
             case ENOMEM -> "ENOMEM, out of memory";
             case EACCES -> "EACCES, permission denied";
             case EFAULT -> "EFAULT, bad address";
-            case EBUSY -> "EBUSY, in use";
-            case EEXIST -> "EEXIST, exists already";
+            case EBUSY -> "EBUSY, device or resource busy";
+            case EEXIST -> "EEXIST, already exists";
             case ENODEV -> "ENODEV, no such device";
             case EINVAL -> "EINVAL, invalid argument";
             case EMFILE -> "EMFILE, too many open files: raise 'ulimit -n'";
-            case ENOTTY -> "ENOTTY, not known to this device";
+            case ENOTTY -> "ENOTTY, the device does not support this ioctl";
             case ENOSPC -> "ENOSPC, no space left on the disk";
-            case EPIPE -> "EPIPE, the other side does not read any more";
-            case EPROTO -> "EPROTO, the other side breaks the protocol";
-            case EBADFD -> "EBADFD, the interface is gone";
+            case EPIPE -> "EPIPE, broken pipe";
+            case EPROTO -> "EPROTO, protocol error";
+            case EBADFD -> "EBADFD, the network interface no longer exists";
             case EADDRINUSE -> "EADDRINUSE, address in use";
-            case ECONNRESET -> "ECONNRESET, reset by the other side";
-            case ECONNREFUSED -> "ECONNREFUSED, nobody listens there";
-            case ENOSYS -> "ENOSYS, not in this kernel";
+            case ECONNRESET -> "ECONNRESET, connection reset by peer";
+            case ECONNREFUSED -> "ECONNREFUSED, connection refused";
+            case ENOSYS -> "ENOSYS, not implemented by this kernel";
             case EOPNOTSUPP -> "EOPNOTSUPP, not supported";
             default -> "error number " + errno;
         };

@@ -3,19 +3,22 @@ package dev.stardust.hypervisor.libc;
 import java.io.IOException;
 import java.util.OptionalLong;
 
-/** What a system tells of its machine and its processes. */
+/** Provides information about the host and its processes: boot id, memory size, CPU model and process start times. */
 public interface HostFacts {
-    /** This host's. */
+    /** The implementation for this host. */
     HostFacts HERE = HostSystem.IS_LINUX ? new LinuxFacts() : new JavaFacts();
 
-    /** Another one after the machine was started anew; on Linux the same for all processes until then. */
+    /** Returns an id that changes when the host reboots. On Linux it is the same for all processes until then. */
     String bootId() throws IOException;
 
     long memoryMib() throws IOException;
 
-    /** The same on machines whose processors are alike. */
+    /** Returns a description of the CPU model, which is equal on hosts with the same CPU. */
     String processor() throws IOException;
 
-    /** Tells a process from a later one of that pid; empty if there is none, or it is dead and only waits for its parent. */
+    /**
+     * Returns a process's start time, which distinguishes it from a later process with the same pid. Empty if the
+     * process does not exist or is a zombie.
+     */
     OptionalLong startOf(long pid);
 }

@@ -3,16 +3,16 @@ package dev.stardust.hypervisor.libc;
 import java.util.Locale;
 import jnr.ffi.LibraryLoader;
 
-/** The operating system of this host; {@code docs/guides/platforms.md} tells what differs. */
+/** The operating system of this host. {@code docs/guides/platforms.md} describes the differences. */
 public enum HostSystem {
     LINUX,
     MACOS,
     WINDOWS;
 
-    /** Has a Linux stand in for the system that it names, for tests. */
+    /** The environment variable that makes a Linux host behave like another system, for tests. */
     public static final String VARIABLE = "STARDUST_SYSTEM";
 
-    /** This one's. */
+    /** The system of this host. */
     public static final HostSystem HERE = named(System.getenv().getOrDefault(VARIABLE, System.getProperty("os.name")));
 
     /** Whether it is Linux. */
@@ -24,9 +24,9 @@ public enum HostSystem {
         return lower.startsWith("mac") ? MACOS : lower.startsWith("windows") ? WINDOWS : LINUX;
     }
 
-    /** Why something cannot be done on the others. */
+    /** Returns the error message for a feature that is available only on Linux. */
     public static String needsLinux(String what) {
-        return what + " takes a host with Linux (docs/guides/platforms.md)";
+        return what + " requires a Linux host (see docs/guides/platforms.md)";
     }
 
     /** The C library, whose numbers and structures are taken for Linux's. */

@@ -6,9 +6,9 @@ import java.time.Instant;
 import java.util.OptionalLong;
 import java.util.UUID;
 
-/** As far as Java knows them, on any system. */
+/** Provides host information through portable Java APIs, for hosts other than Linux. */
 final class JavaFacts implements HostFacts {
-    /** Java knows no boots: to take each process for a new one only costs a doubt. */
+    /** Java exposes no boot id, so each process gets a random one. At worst a restart is mistaken for a reboot. */
     private final String bootId = UUID.randomUUID().toString();
 
     @Override

@@ -15,7 +15,7 @@ import org.agrona.BufferUtil;
 import org.agrona.CloseHelper;
 import org.agrona.UnsafeApi;
 
-/** By Java's channels, on any system. */
+/** A Unix socket listener that uses Java's NIO channels and works on any operating system. */
 final class JavaListener implements LocalListener {
     private static final int BUFFER_BYTES = 64 << 10;
 

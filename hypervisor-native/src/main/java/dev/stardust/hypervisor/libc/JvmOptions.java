@@ -3,7 +3,7 @@ package dev.stardust.hypervisor.libc;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What a JVM is started with that calls native functions and uses memory beside its heap. */
+/** Provides the command-line options that a JVM needs to call native functions and use off-heap memory. */
 public final class JvmOptions {
     /** From this version on a JVM warns of both unless it is told that it may. */
     private static final int WARNS_FROM = 24;

@@ -4,9 +4,10 @@ import jnr.ffi.annotations.IgnoreError;
 import jnr.ffi.annotations.SaveError;
 
 /**
- * The C library, by primitives only, which keeps jnr-ffi on its generated stubs that allocate nothing. Pointers are
- * native addresses. No method has exactly six integer parameters: jnr-ffi 2.2.17 hands the sixth over wrong; such calls
- * go through {@link #syscall}. See the manual page of each, section 2 or 3.
+ * The jnr-ffi bindings for the C library. All parameters are primitives, so that jnr-ffi uses generated stubs that do
+ * not allocate. Pointers are native addresses. No method may have exactly six integer parameters, because jnr-ffi
+ * 2.2.17 passes the sixth incorrectly; use {@link #syscall} for such calls. Each function is documented in section 2 or
+ * 3 of the man pages.
  */
 public interface LibC {
     @SaveError

@@ -6,7 +6,7 @@ import java.nio.charset.StandardCharsets;
 import jnr.ffi.Runtime;
 import org.agrona.BufferUtil;
 
-/** The one instance of {@link LibC}, and what reading its answers takes. Linux on x86-64 only. */
+/** Holds the shared {@link LibC} instance and helpers for error checking and C strings. Linux on x86-64 only. */
 public final class Libc {
     /** The library. */
     public static final LibC C = HostSystem.libc(LibC.class);

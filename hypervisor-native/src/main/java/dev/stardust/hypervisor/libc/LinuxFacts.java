@@ -9,7 +9,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** From proc(5). */
+/** Provides host information on Linux by reading proc(5). */
 final class LinuxFacts implements HostFacts {
     private static final Pattern KIND = Pattern.compile("(vendor_id|cpu family|model|stepping|flags)\\s*:.*");
 

@@ -3,7 +3,7 @@ package dev.stardust.hypervisor.libc;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** By Linux's own calls, which copy and allocate nothing. */
+/** A Unix socket listener that uses Linux system calls directly, so transfers need no extra copy or allocation. */
 final class LinuxListener implements LocalListener {
     private final Epoll epoll = new Epoll(1);
     private final EventFd wake = new EventFd();

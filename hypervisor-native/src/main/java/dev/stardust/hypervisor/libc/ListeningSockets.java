@@ -6,8 +6,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * Tells whether a program listens at a unix socket yet. Its file does not tell: that is there since bind(2), and connections are refused
- * until listen(2). To connect would use up a server that takes one client only.
+ * Checks, through {@code /proc}, whether a program is listening on a Unix socket. The socket file is not enough,
+ * because it exists after bind(2) while connections are refused until listen(2). A test connection would use up a
+ * server that accepts only one client.
  */
 public final class ListeningSockets {
     /** Columns of {@code /proc/net/unix}: Num, RefCount, Protocol, Flags, Type, St, Inode, Path. */

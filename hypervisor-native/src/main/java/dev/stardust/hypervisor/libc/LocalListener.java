@@ -3,14 +3,17 @@ package dev.stardust.hypervisor.libc;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** A unix socket that is listened at, for this user alone, with connections whose calls wait. */
+/** A listening Unix socket that only this user can access. Its connections use blocking I/O. */
 public interface LocalListener extends AutoCloseable {
     /** Listens there in the way of this host; a socket that a dead process left is replaced, one in use is refused. */
     static LocalListener at(Path path, int backlog) {
         return HostSystem.IS_LINUX ? new LinuxListener(path, backlog) : new JavaListener(path, backlog);
     }
 
-    /** The next connection; null after that time, which is for ever if it is negative, or after {@link #wake}. One thread. */
+    /**
+     * Returns the next connection, or null after the timeout or after {@link #wake}. A negative timeout waits forever.
+     * Call from one thread only.
+     */
     Connection accept(int timeoutMs) throws IOException;
 
     /** Ends the wait of {@link #accept}, or else the next one, so that this can be closed. */
@@ -20,18 +23,18 @@ public interface LocalListener extends AutoCloseable {
     @Override
     void close();
 
-    /** One thread may receive while another sends. */
+    /** A blocking Unix socket connection. One thread may receive while another sends. */
     interface Connection extends AutoCloseable {
-        /** How many bytes came, at least one; less at the end. */
+        /** Returns the number of bytes received, or less than 1 at the end of the stream. */
         long receive(long address, long length);
 
-        /** How many bytes went; negative if the other side is gone. */
+        /** Returns the number of bytes sent, or a negative value if the peer has disconnected. */
         long send(long address, long length);
 
-        /** Ends both, also while they wait. */
+        /** Shuts down both directions and unblocks pending calls. */
         void hangUp();
 
-        /** Once nobody uses it. */
+        /** Closes the connection. No thread may be using it. */
         @Override
         void close();
     }

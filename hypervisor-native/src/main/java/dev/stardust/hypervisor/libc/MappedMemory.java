@@ -2,7 +2,7 @@ package dev.stardust.hypervisor.libc;
 
 import org.agrona.UnsafeApi;
 
-/** Memory from mmap(2), not on the heap, of any size. Closing unmaps it: nobody may use its addresses any more. */
+/** An off-heap memory mapping of any size, created with mmap(2). Its addresses must not be used after it is closed. */
 public final class MappedMemory implements AutoCloseable {
     /** A page of x86-64, in bytes. */
     public static final int PAGE_SIZE = 4096;
@@ -99,7 +99,7 @@ public final class MappedMemory implements AutoCloseable {
 
     private void checkPart(long at, long bytes) {
         if (at < 0 || bytes <= 0 || bytes > length - at) {
-            throw new IllegalArgumentException(bytes + " bytes at " + at + " are not inside of " + length);
+            throw new IllegalArgumentException("the range of " + bytes + " bytes at offset " + at + " is outside a mapping of " + length + " bytes");
         }
     }
 

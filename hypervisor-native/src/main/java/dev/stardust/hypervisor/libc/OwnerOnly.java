@@ -10,7 +10,10 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Collections;
 import java.util.Set;
 
-/** Files that others may not read. Where there are no modes, as on Windows, a file has the rights of its folder. */
+/**
+ * Creates and checks files that only their owner can read. On systems without POSIX modes, such as Windows, a file
+ * inherits the permissions of its directory.
+ */
 public final class OwnerOnly {
     private static final boolean MODES =
             FileSystems.getDefault().supportedFileAttributeViews().contains("posix");
@@ -18,12 +21,12 @@ public final class OwnerOnly {
 
     private OwnerOnly() {}
 
-    /** For a file that is made. */
+    /** Returns the attributes for creating a private file. */
     public static FileAttribute<?>[] file() {
         return mode(OF_FILE);
     }
 
-    /** For a folder that is made. */
+    /** Returns the attributes for creating a private directory. */
     public static FileAttribute<?>[] folder() {
         return mode("rwx------");
     }
@@ -34,7 +37,7 @@ public final class OwnerOnly {
                 : new FileAttribute<?>[0];
     }
 
-    /** For a file that is there. */
+    /** Makes an existing file private. */
     public static void make(Path file) throws IOException {
         if (MODES) {
             Files.setPosixFilePermissions(file, PosixFilePermissions.fromString(OF_FILE));

@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.function.Consumer;
 import jnr.ffi.LibraryLoader;
 
-/** A native library that comes in a jar. */
+/** Loads a native library that is packaged in a jar. */
 public final class PackedLibrary {
     private PackedLibrary() {}
 
@@ -26,8 +26,7 @@ public final class PackedLibrary {
             firstCall.accept(library);
             return library;
         } catch (UnsatisfiedLinkError e) {
-            UnsatisfiedLinkError better = new UnsatisfiedLinkError("cannot load " + file + ": " + e.getMessage()
-                    + "; if that folder is mounted noexec, set -Djava.io.tmpdir to one that is not");
+            UnsatisfiedLinkError better = new UnsatisfiedLinkError("cannot load " + file + ": " + e.getMessage() + ". If that directory is mounted noexec, set -Djava.io.tmpdir to a directory that allows" + " execution");
             better.initCause(e);
             throw better;
         } finally {

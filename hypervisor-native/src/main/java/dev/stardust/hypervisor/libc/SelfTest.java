@@ -5,7 +5,7 @@ import java.nio.ByteOrder;
 import java.util.Arrays;
 import org.agrona.UnsafeApi;
 
-/** What must hold before native calls are trusted; run once when a process starts. */
+/** Verifies at process start that the platform is supported and that native calls work correctly. */
 public final class SelfTest {
     private static final int BROKEN_ARGUMENT_COUNT = 6;
     private static final int PAGES = 3;
@@ -20,7 +20,7 @@ public final class SelfTest {
      */
     public static void run() {
         if (!HostSystem.IS_LINUX) {
-            return; // None are made there.
+            return; // Other systems make no native calls.
         }
         String platform = System.getProperty("os.name") + " " + System.getProperty("os.arch");
         require(
@@ -31,7 +31,7 @@ public final class SelfTest {
         int pageSize = Libc.C.getpagesize();
         require(
                 pageSize == MappedMemory.PAGE_SIZE,
-                "stardust needs pages of " + MappedMemory.PAGE_SIZE + " bytes, this kernel's have " + pageSize);
+                "stardust needs a page size of " + MappedMemory.PAGE_SIZE + " bytes, but this kernel uses " + pageSize);
         checkLastArgument();
     }
 
@@ -41,7 +41,7 @@ public final class SelfTest {
             boolean integers = Arrays.stream(method.getParameterTypes()).allMatch(Class::isPrimitive);
             require(
                     !integers || method.getParameterCount() != BROKEN_ARGUMENT_COUNT,
-                    method.getName() + " has six integer parameters, which jnr-ffi hands over wrong: use syscall");
+                    method.getName() + " has six integer parameters, which jnr-ffi passes incorrectly. Call it through syscall instead");
         }
     }
 
@@ -52,7 +52,7 @@ public final class SelfTest {
         try (MappedMemory whole = MappedMemory.shared(fd, PAGES * MappedMemory.PAGE_SIZE)) {
             UnsafeApi.putLong(whole.address() + lastPage, MARK);
             try (MappedMemory last = MappedMemory.readOnly(fd, lastPage, MappedMemory.PAGE_SIZE)) {
-                require(UnsafeApi.getLong(last.address()) == MARK, adviceFor("an argument of a call got lost"));
+                require(UnsafeApi.getLong(last.address()) == MARK, adviceFor("an argument was passed incorrectly"));
             }
         } catch (NativeException e) {
             throw new IllegalStateException(adviceFor(e.getMessage()), e);
@@ -62,7 +62,7 @@ public final class SelfTest {
     }
 
     private static String adviceFor(String failure) {
-        return "native calls do not work in this JVM (" + failure + "): try it with -Djnr.ffi.x86asm.enabled=false";
+        return "native calls do not work in this JVM (" + failure + "). Try the JVM option -Djnr.ffi.x86asm.enabled=false";
     }
 
     private static void require(boolean condition, String message) {

@@ -4,7 +4,7 @@ import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
-/** What Java cannot do with its own sockets. */
+/** Sets Linux socket options that Java's socket API does not expose. */
 public final class Sockets {
 
     private static final long SYS_SETSOCKOPT = 54;

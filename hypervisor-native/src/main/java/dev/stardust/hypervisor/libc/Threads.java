@@ -1,6 +1,6 @@
 package dev.stardust.hypervisor.libc;
 
-/** Ends of threads that use native memory or descriptors. */
+/** Joins threads uninterruptibly, so that their native memory and file descriptors can be freed safely afterwards. */
 public final class Threads {
     private Threads() {}
 

@@ -4,7 +4,7 @@ import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
-/** A timerfd(2), nonblocking and close-on-exec: a descriptor that becomes readable after a while. */
+/** A non-blocking, close-on-exec timerfd(2): a file descriptor that becomes readable when its timer expires. */
 public final class TimerFd implements AutoCloseable {
     private static final int CLOCK_MONOTONIC = 1;
     private static final int TFD_NONBLOCK = 04000;
@@ -33,7 +33,7 @@ public final class TimerFd implements AutoCloseable {
      */
     public void set(long delayNs) {
         if (delayNs <= 0) {
-            throw new IllegalArgumentException("a timer of " + delayNs + " ns");
+            throw new IllegalArgumentException("a timer delay must be positive, not " + delayNs + " ns");
         }
         spec.putLong(SECONDS_OFFSET, delayNs / SECOND_NS).putLong(NANOSECONDS_OFFSET, delayNs % SECOND_NS);
         try {

@@ -5,7 +5,8 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 
 /**
- * A {@code struct sockaddr_un}, unix(7): a path that may end with a number that changes.
+ * A Unix socket address ({@code struct sockaddr_un}, see unix(7)). The path can have a numeric suffix that is changed
+ * without allocating.
  *
  * <pre>
  *  0        2                                         110
@@ -33,8 +34,7 @@ public final class UnixAddress {
     private UnixAddress(String path, int roomBytes) {
         byte[] text = path.getBytes(StandardCharsets.UTF_8);
         if (text.length == 0 || text.length > MAX_PATH_BYTES - roomBytes) {
-            throw new IllegalArgumentException("the socket's path " + path + " has " + text.length
-                    + " bytes; it may have 1 to " + (MAX_PATH_BYTES - roomBytes) + ": use a shorter folder");
+            throw new IllegalArgumentException("the socket path " + path + " has " + text.length + " bytes, but must have 1 to " + (MAX_PATH_BYTES - roomBytes) + ". Use a directory with a shorter path");
         }
         bytes.putShort(0, (short) AF_UNIX);
         bytes.put(PATH_OFFSET, text);

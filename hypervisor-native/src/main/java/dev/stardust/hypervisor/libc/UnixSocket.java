@@ -11,8 +11,8 @@ import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 
 /**
- * Unix stream sockets by their descriptors, nonblocking and close-on-exec. Those that are called often return a negative
- * error number where others throw; they allocate nothing.
+ * Operations on non-blocking, close-on-exec Unix stream sockets, by file descriptor. The frequently called methods do
+ * not allocate, and return a negative errno instead of throwing.
  */
 public final class UnixSocket {
     private static final int SOCK_STREAM = 1;
@@ -137,17 +137,17 @@ public final class UnixSocket {
         return received < 0 ? -Libc.errno() : received;
     }
 
-    /** Whether such a result only says that the socket is full, or empty, for now. */
+    /** Returns whether a result is EAGAIN, that is, the call would block. */
     public static boolean isNotNow(long result) {
         return result == -Errno.EAGAIN;
     }
 
-    /** Has the other side read to the end of what was sent, and no more. One that is gone already is no error. */
+    /** Shuts down the sending direction. The peer reads the remaining data and then end-of-file. Errors are ignored. */
     public static void endWriting(int fd) {
         Libc.C.shutdown(fd, SHUT_WR);
     }
 
-    /** Has the other side fail when it writes. One that is gone already is no error. */
+    /** Shuts down the receiving direction, so that the peer's writes fail. Errors are ignored. */
     public static void endReading(int fd) {
         Libc.C.shutdown(fd, SHUT_RD);
     }

@@ -1,2 +1,2 @@
-/** Calls of the C library. */
+/** Bindings for the C library and Linux system calls, with portable fallbacks for other operating systems. */
 package dev.stardust.hypervisor.libc;

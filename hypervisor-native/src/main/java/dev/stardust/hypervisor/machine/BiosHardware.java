@@ -9,8 +9,8 @@ import dev.stardust.hypervisor.platform.PmRegisters;
 import dev.stardust.hypervisor.platform.ResetControl;
 
 /**
- * What a machine has only if a BIOS starts it: the ROM, an interval timer, the device that tells the BIOS of the machine, the
- * register by which it reboots, and the registers of fixed ACPI hardware.
+ * The extra hardware of a machine that boots from a BIOS: the ROM, an interval timer, the firmware configuration device
+ * (fw_cfg), the reset control register and the fixed ACPI registers.
  */
 final class BiosHardware {
     private final BiosRom rom;
@@ -19,19 +19,22 @@ final class BiosHardware {
         this.rom = rom;
     }
 
-    /** That of a machine, which closes it after the VM; null if no BIOS starts it. */
+    /**
+     * Opens the BIOS ROM and adds it to {@code resources}, so that it is closed after the VM. Returns null if the
+     * machine does not boot from a BIOS.
+     */
     static BiosHardware of(MachineSpec spec, Resources resources) {
         boolean wanted = spec.boot() != null && spec.boot().protocol() == Protocol.BIOS;
         return wanted ? new BiosHardware(resources.add(BiosRom.open(spec.boot().kernel()))) : null;
     }
 
-    /** Adds what KVM does itself, after the interrupt chips. */
+    /** Adds the parts that KVM implements: the ROM slot and the timer. The interrupt chips must already exist. */
     void plugInto(KvmVm vm) {
         vm.setMemory(MemorySlots.ROM, rom.region(), false);
         vm.createPit();
     }
 
-    /** Adds the devices. */
+    /** Adds the port I/O devices that this VMM emulates. */
     static void plugInto(Bus ports, FirmwareConfig config, ExitDispatcher exits) {
         ports.add(FirmwareConfig.BASE, FirmwareConfig.PORTS, config);
         ports.add(ResetControl.BASE, ResetControl.PORTS, new ResetControl(exits::reset));

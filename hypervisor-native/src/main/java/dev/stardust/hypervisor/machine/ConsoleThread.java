@@ -2,13 +2,16 @@ package dev.stardust.hypervisor.machine;
 
 import dev.stardust.hypervisor.console.ConsoleLoop;
 
-/** The thread that serves the consoles of all machines of this process; made when first needed, it lives as long. */
+/**
+ * Holds the single thread that serves the consoles of all machines in this process. The thread starts on first use and
+ * runs until the process exits.
+ */
 public final class ConsoleThread {
     private static ConsoleLoop loop;
 
     private ConsoleThread() {}
 
-    /** The one. */
+    /** Returns the shared console loop, and starts it if necessary. */
     public static synchronized ConsoleLoop get() {
         if (loop == null) {
             loop = new ConsoleLoop("consoles");

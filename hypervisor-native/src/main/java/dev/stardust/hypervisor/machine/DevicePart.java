@@ -7,12 +7,12 @@ import dev.stardust.hypervisor.virtio.console.ConsoleDevice;
 import java.nio.file.Path;
 
 /**
- * A virtio device of a machine beside its disks, ready to be plugged in. It belongs to the machine, which closes it.
+ * A named virtio device, other than a disk, to attach to a machine. The machine owns the device and closes it.
  *
- * @param name what messages call it
+ * @param name the device's name in messages and reports
  */
 public record DevicePart(String name, VirtioDevice device) {
-    /** A virtio console at a unix socket, which any number of programs of the host may use. */
+    /** Creates a virtio console that several host programs can attach to through a Unix socket. */
     public static DevicePart console(Path socket) {
         return new DevicePart(
                 "console", new ConsoleDevice(new ConsoleServer(socket, new SilentConsole(), ConsoleThread.get())));

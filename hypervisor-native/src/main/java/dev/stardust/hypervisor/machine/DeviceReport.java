@@ -5,19 +5,19 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * A virtio device of a machine as of one moment.
+ * A point-in-time report of a virtio device's status and metrics.
  *
- * @param name what messages call it, such as {@code disk 0}
- * @param stopped whether it does nothing until its driver resets it
- * @param faults how often its driver broke the rules, and so stopped it
- * @param lastFault what its driver did last, empty if nothing
- * @param metrics what it counted
+ * @param name the device's name, such as {@code disk 0}
+ * @param stopped whether the device is stopped until the guest driver resets it
+ * @param faults how often the guest driver violated the virtio protocol, which stops the device
+ * @param lastFault the most recent violation, or empty
+ * @param metrics the device's counters, gauges and latencies
  */
 public record DeviceReport(String name, boolean stopped, long faults, String lastFault, DeviceMetrics metrics) {
-    /** The name of what is no device: what the machine takes of its host's memory. */
+    /** The name of the pseudo-device that reports the machine's use of host memory. */
     public static final String MEMORY = "memory";
 
-    /** The same with one more gauge. */
+    /** Returns a copy with an additional gauge. */
     public DeviceReport withGauge(String gauge, long value) {
         SortedMap<String, Long> gauges = new TreeMap<>(metrics.gauges());
         gauges.put(gauge, value);

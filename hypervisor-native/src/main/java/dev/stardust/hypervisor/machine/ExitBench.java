@@ -11,16 +11,17 @@ import java.util.Arrays;
 import java.util.Locale;
 
 /**
- * The round trip of an exit to user space and back: a guest in 64-bit kernel mode that does nothing but {@code out}.
- * Prints one line, {@code java exit_us=<median of the batches>}; {@code benchmarks/exits} is the same in C.
+ * Benchmarks the round trip of a VM exit to user space and back. The guest runs in 64-bit kernel mode and executes
+ * {@code out} in a loop. Prints one line, {@code java exit_us=<median of the batches>}. {@code benchmarks/exits} is the
+ * equivalent in C.
  */
 public final class ExitBench {
-    /** Short batches: on a busy machine most then pass without losing the processor. */
+    /** Batches are short so that most of them finish without being preempted on a busy host. */
     private static final int BATCHES = 500;
 
     private static final int EXITS_PER_BATCH = 100;
 
-    /** Batches before those that count: the JVM compiles the loop meanwhile. */
+    /** Unmeasured batches that let the JVM compile the loop. */
     private static final int WARM_UP = 500;
 
     private static final int PORT = 0x10;
@@ -52,14 +53,14 @@ public final class ExitBench {
         }
     }
 
-    /** Nanoseconds an exit. */
+    /** Runs one batch and returns the nanoseconds per exit. */
     private static double batch(KvmVcpu vcpu) {
         long start = System.nanoTime();
         for (int i = 0; i < EXITS_PER_BATCH; i++) {
             if (!vcpu.run()
                     || vcpu.exit().kind() != VcpuExit.Kind.IO
                     || vcpu.exit().ioPort() != PORT) {
-                throw new MachineException("the guest left by " + vcpu.exit().describe());
+                throw new MachineException("unexpected VM exit: " + vcpu.exit().describe());
             }
         }
         return (double) (System.nanoTime() - start) / EXITS_PER_BATCH;

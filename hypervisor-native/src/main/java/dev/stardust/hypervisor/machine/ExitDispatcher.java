@@ -9,14 +9,17 @@ import dev.stardust.hypervisor.platform.PanicPort;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Answers a vCPU's exits: accesses go to the buses, what cannot go on ends the machine. Allocates nothing per access. */
+/**
+ * Handles a vCPU's VM exits. Port and MMIO accesses go to the device buses, and fatal exits stop the machine. Handling
+ * an access does not allocate.
+ */
 final class ExitDispatcher implements VcpuThread.ExitHandler {
-    /** Who hears of the end. Called on the vCPU's thread. */
+    /** Is notified, on the vCPU's thread, when the guest stops. */
     interface End {
         /** The guest powered off or asked for a reset. */
         void ended(String reason);
 
-        /** The guest cannot go on. */
+        /** The guest failed and cannot continue. */
         void failed(String reason);
     }
 
@@ -26,7 +29,7 @@ final class ExitDispatcher implements VcpuThread.ExitHandler {
     private final Bus memory;
     private final End end;
 
-    /** Why the machine is over, once a device has said so; on whichever vCPU's thread that was. */
+    /** The reason for stopping, once a device has requested a stop. Any vCPU thread may set it. */
     private volatile String ended;
 
     private volatile String failed;
@@ -37,7 +40,7 @@ final class ExitDispatcher implements VcpuThread.ExitHandler {
         this.end = end;
     }
 
-    /** The guest asked a device for a reset, on the vCPU's thread; as the following. */
+    /** Records that the guest requested a reset. Called on the vCPU's thread, like the next two methods. */
     void reset() {
         ended = MachineStatus.RESET;
     }
@@ -47,7 +50,10 @@ final class ExitDispatcher implements VcpuThread.ExitHandler {
         ended = "guest powered off";
     }
 
-    /** The guest's kernel panicked; a crash kernel of its own is left to do its work. */
+    /**
+     * Records a guest kernel panic. If the guest has a crash kernel, the machine keeps running so that it can take
+     * over.
+     */
     void panic(PanicPort.Event event) {
         if (event == PanicPort.Event.PANICKED) {
             failed = "guest panicked";
@@ -107,7 +113,7 @@ final class ExitDispatcher implements VcpuThread.ExitHandler {
         }
     }
 
-    /** Why a vCPU cannot go on: its exit and where it is, with all its registers in the log. */
+    /** Describes a fatal exit and its instruction pointer, and logs all registers. */
     private static String reason(KvmVcpu vcpu, String exit) {
         try {
             RegisterDump registers = RegisterDump.of(vcpu);

@@ -6,13 +6,13 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * The signal that pulls a vCPU's thread out of KVM_RUN. Its handler does nothing: the interrupted system call is the
- * effect. The JVM uses neither this signal nor the handler's slot.
+ * Sends the signal that forces a vCPU thread out of the KVM_RUN ioctl. The handler does nothing, because interrupting
+ * the system call is the only purpose. The JVM does not use this signal.
  */
 final class KickSignal {
-    private static final int SIGNAL = 34; // SIGRTMIN as glibc counts it
+    private static final int SIGNAL = 34; // glibc's SIGRTMIN
 
-    // A function that takes a number and changes nothing.
+    // Any C function that takes an integer and has no side effects can serve as the handler.
     private static final String HANDLER = "labs";
     private static final long RTLD_DEFAULT = 0;
 
@@ -44,12 +44,12 @@ final class KickSignal {
         }
     }
 
-    /** The number of the calling thread, for {@link #send}. */
+    /** Returns the calling thread's kernel thread id, for {@link #send}. */
     static int currentThread() {
         return Libc.C.gettid();
     }
 
-    /** Interrupts a system call of a thread of this process. A thread that has ended is no error. */
+    /** Interrupts the current system call of a thread in this process. Does nothing if the thread has exited. */
     static void send(int tid) {
         Libc.C.tgkill(Libc.C.getpid(), tid, SIGNAL);
     }

@@ -13,9 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A machine of KVM in this process. The calls of {@link Machine} are done one after the other on a thread of the machine.
- * The others are synchronous; those that touch memory or the dirty log must
- * have returned before {@link #destroy()} is called, except that they then fail when they come too late.
+ * A virtual machine that runs on KVM in this process. The {@link Machine} methods run one at a time on the machine's
+ * own thread. The other methods are synchronous. Calls that use guest memory or the dirty log must return before {@link
+ * #destroy()} is called, and fail if they start after it.
  */
 public final class KvmMachine implements LocalMachine {
     private static final Logger LOG = LoggerFactory.getLogger(KvmMachine.class);
@@ -46,28 +46,27 @@ public final class KvmMachine implements LocalMachine {
     }
 
     /**
-     * Builds a machine and, if the spec names a kernel, loads it. Nothing runs before {@link #resume()}.
+     * Creates a machine and loads the kernel, if the spec names one. The guest does not run until {@link #resume()}.
      *
-     * @param spec what to build
-     * @param disks the disks of the spec in order; they belong to the machine once it is built
-     * @param listener hears of every change of phase
-     * @throws MachineException if it cannot be built; nothing is left behind
+     * @param disks the backends for the spec's disks, in order; on success the machine owns them
+     * @param listener notified of every phase change
+     * @throws MachineException if the machine cannot be created; no resources are leaked
      */
     public static KvmMachine create(MachineSpec spec, List<BlockBackend> disks, MachineListener listener) {
         return create(spec, disks, List.of(), listener);
     }
 
     /**
-     * As the other, with more devices, which have their slots after the disks.
+     * Creates a machine with additional devices, which take the slots after the disks.
      *
-     * @param parts the devices in order; they belong to the machine once it is built
+     * @param parts the devices in order; on success the machine owns them
      */
     public static KvmMachine create(
             MachineSpec spec, List<BlockBackend> disks, List<DevicePart> parts, MachineListener listener) {
         return new KvmMachine(spec, disks, parts, listener, MachineCore::build);
     }
 
-    /** As the other, with its core from there. */
+    /** Creates a machine, using a pre-created KVM VM from {@code cores} if a matching one is ready. */
     public static KvmMachine create(
             MachineSpec spec,
             List<BlockBackend> disks,
@@ -103,7 +102,7 @@ public final class KvmMachine implements LocalMachine {
     @Override
     public CompletionStage<Void> pressPowerButton() {
         return life.submit("press the power button of", () -> {
-            life.require(Phase.RUNNING, "does not run");
+            life.require(Phase.RUNNING, "is not running");
             hardware.pressPowerButton();
         });
     }
@@ -115,7 +114,7 @@ public final class KvmMachine implements LocalMachine {
 
     @Override
     public CompletionStage<List<DeviceReport>> devices() {
-        return life.submit("look at the devices of", hardware::devices);
+        return life.submit("read the device reports of", hardware::devices);
     }
 
     @Override
@@ -145,7 +144,7 @@ public final class KvmMachine implements LocalMachine {
 
     @Override
     public void beginAs(int fd) {
-        life.operate("give a file as its memory to", () -> {
+        life.operate("map a memory file into", () -> {
             life.requireNew();
             hardware.memory().beginAs(fd);
         });
@@ -162,17 +161,17 @@ public final class KvmMachine implements LocalMachine {
 
     @Override
     public void startDirtyLog() {
-        life.operate("log the writes of", () -> hardware.slots().startLog());
+        life.operate("start dirty page tracking for", () -> hardware.slots().startLog());
     }
 
     @Override
     public void stopDirtyLog() {
-        life.operate("stop logging the writes of", () -> hardware.slots().stopLog());
+        life.operate("stop dirty page tracking for", () -> hardware.slots().stopLog());
     }
 
     @Override
     public void collectDirty(DirtyBitmap into) {
-        life.operate("collect the writes of", () -> hardware.slots().collectDirty(into));
+        life.operate("collect the dirty pages of", () -> hardware.slots().collectDirty(into));
     }
 
     private void doResume() {
@@ -183,7 +182,7 @@ public final class KvmMachine implements LocalMachine {
         hardware.prepareToRun();
         vcpus.resume();
         if (!life.running()) {
-            vcpus.askToPark(); // the first vCPU ended the guest before the last one was started
+            vcpus.askToPark(); // The guest stopped on one vCPU before all vCPUs had been resumed.
         }
     }
 
@@ -191,7 +190,8 @@ public final class KvmMachine implements LocalMachine {
         if (!life.mustPause()) {
             return;
         }
-        // The devices first, while the guest still runs: a request under way may be waiting for stable storage.
+        // Pause the devices first, while the guest still runs, because an in-flight request may be waiting for a disk
+        // flush.
         hardware.pauseDevices();
         try {
             vcpus.park();
@@ -207,11 +207,11 @@ public final class KvmMachine implements LocalMachine {
         try {
             listener.deviceFaulted(device, message);
         } catch (RuntimeException e) {
-            LOG.error("the listener of machine {} failed at a fault of {}", name(), device, e);
+            LOG.error("the listener of machine {} failed while handling a fault of device {}", name(), device, e);
         }
     }
 
-    /** Hears on the vCPU's thread that the guest is over. */
+    /** Stops the machine when the guest powers off, resets or fails. Runs on the vCPU's thread. */
     private final class GuestEnd implements ExitDispatcher.End {
         @Override
         public void ended(String why) {

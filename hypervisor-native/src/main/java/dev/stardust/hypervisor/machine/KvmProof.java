@@ -11,8 +11,8 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Finds out what this host's KVM is good for in a process of its own: a KVM that hangs, or ends whoever uses it, is only a
- * KVM that is not used.
+ * Probes this host's KVM support in a separate process. If KVM hangs or crashes that process, the node survives and
+ * treats KVM as unusable.
  */
 public final class KvmProof {
     private static final int LIMIT_S = 20;
@@ -22,15 +22,15 @@ public final class KvmProof {
     private KvmProof() {}
 
     /**
-     * Runs that process. Blocks for about a second; the probe is killed after 20.
+     * Runs the probe process. Blocks for about a second, and kills the probe after 20 seconds.
      *
-     * @param folder where files may be put meanwhile; it is there
-     * @param javaOptions of its JVM, without class path
-     * @param classPath has this class and all that it needs
+     * @param folder an existing directory for temporary files
+     * @param javaOptions the options for the probe's JVM, without the class path
+     * @param classPath a class path with this class and its dependencies
      */
     public static KvmSupport run(Path folder, List<String> javaOptions, String classPath) {
         if (!KvmSystem.mayBeOpened()) {
-            return KvmSupport.find(folder); // Which tells why, and runs nothing.
+            return KvmSupport.find(folder); // This only reports why KVM cannot be opened, and runs no guest.
         }
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
@@ -39,7 +39,7 @@ public final class KvmProof {
         return answer(command, folder, LIMIT_S);
     }
 
-    /** What a process that prints as {@link #main} does found out, in the time that it has. */
+    /** Runs a command that prints in the format of {@link #main}, with a timeout, and parses its result. */
     static KvmSupport answer(List<String> command, Path folder, int limitS) {
         Process process = null;
         try {
@@ -55,7 +55,7 @@ public final class KvmProof {
                     lines.isEmpty() ? new String[0] : lines.get(0).strip().split(" ", PARTS);
             if (process.exitValue() != 0 || parts.length < 2) {
                 return KvmSupport.none(
-                        "the process that tried KVM ended with code " + process.exitValue() + ", before it could tell");
+                        "the KVM probe exited with code " + process.exitValue() + " before it reported a result");
             }
             return new KvmSupport(
                     Boolean.parseBoolean(parts[0]),
@@ -66,10 +66,10 @@ public final class KvmProof {
                             .flatMap(level -> CpuTemplate.labelled(level).stream())
                             .toList());
         } catch (IOException e) {
-            return KvmSupport.none("KVM could not be tried: " + e.getMessage());
+            return KvmSupport.none("cannot run the KVM probe: " + e.getMessage());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            return KvmSupport.none("interrupted while KVM was tried");
+            return KvmSupport.none("interrupted while waiting for the KVM probe");
         } finally {
             if (process != null) {
                 cleanUp(process, folder);
@@ -92,9 +92,9 @@ public final class KvmProof {
     }
 
     /**
-     * Prints {@code USABLE LINUX WHY}, and a line for each level of CPU that is lacking.
+     * Prints {@code USABLE LINUX WHY}, then one line for each CPU level that the host lacks.
      *
-     * @param args a folder where files may be put; without one, one is made
+     * @param args a directory for temporary files; if omitted, a temporary directory is created
      */
     public static void main(String[] args) throws IOException {
         Path folder = args.length > 0 ? Path.of(args[0]) : Files.createTempDirectory("stardust-kvm-");
@@ -106,7 +106,7 @@ public final class KvmProof {
                 + String.valueOf(found.why()).replaceAll("\\s+", " "));
         found.lacks().forEach(level -> System.out.println(level.label()));
         System.out.flush();
-        // Whatever KVM still holds up must not hold up the answer.
+        // Halt, so that a thread that is stuck in KVM cannot delay the result.
         Runtime.getRuntime().halt(0);
     }
 }

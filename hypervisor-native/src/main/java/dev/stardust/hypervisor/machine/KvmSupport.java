@@ -15,12 +15,13 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /**
- * What this host's KVM is good for.
+ * The result of probing whether this host's KVM can run guests.
  *
- * @param usable whether guests run on it at all
- * @param linux whether Linux does, which takes more than a KVM that emulates kernel code may have
- * @param why why not, empty if both hold
- * @param lacks the levels of CPU that it cannot show to guests
+ * @param usable whether KVM can run any guest
+ * @param linux whether KVM can run Linux; a KVM that emulates kernel-mode code may lack instructions that Linux
+ *     needs
+ * @param why the reason if either flag is false, otherwise empty
+ * @param lacks the CPU levels that this host cannot offer to guests
  */
 public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemplate> lacks) {
     /** Marks a {@link #why} that may be due to the host's load. */
@@ -29,24 +30,24 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
     private static final long LIMIT_MS = 5_000;
     private static final long LOOK_MS = 2;
 
-    /** Does in kernel mode what Linux does (src/probe). */
+    /** Executes kernel-mode instructions that Linux needs (see src/probe). */
     private static final Guest PROBE = new Guest("probe.elf", 4, "", "ok\n");
 
     private static final Guest TEST_GUEST = new Guest("test-guest.elf", 16, "disk_read=0 rate_mibs=0", "\nready\n");
 
-    /** A guest that says something when all is well. */
+    /** A probe guest and the serial output that it prints on success. */
     private record Guest(String kernel, int memoryMib, String arguments, String says) {
         Path logIn(Path folder) {
             return folder.resolve(kernel + ".log");
         }
     }
 
-    /** One of which no level is known to be lacking. */
+    /** Creates a result with no missing CPU levels. */
     public KvmSupport(boolean usable, boolean linux, String why) {
         this(usable, linux, why, List.of());
     }
 
-    /** That of a host whose KVM may not be used. */
+    /** Returns the result for a host whose KVM is unusable. */
     public static KvmSupport none(String why) {
         return new KvmSupport(false, false, why);
     }
@@ -61,9 +62,9 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
     }
 
     /**
-     * Runs one or two small guests for some ms. Blocks.
+     * Probes KVM by running one or two small guests. Blocks, usually for a few milliseconds.
      *
-     * @param folder where files may be put meanwhile; it is there
+     * @param folder an existing directory for temporary files
      */
     public static KvmSupport find(Path folder) {
         try {
@@ -74,16 +75,16 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
             }
             String worse = run(TEST_GUEST, folder);
             return worse.isEmpty()
-                    ? new KvmSupport(true, false, "KVM does not run what Linux's kernel takes: " + failure, lacks)
-                    : none("KVM runs no guest: " + worse);
+                    ? new KvmSupport(true, false, "this host's KVM cannot run instructions that the Linux kernel needs: " + failure, lacks)
+                    : none("this host's KVM cannot run even a minimal test guest: " + worse);
         } catch (IOException e) {
-            return none("no guest could be tried: " + e);
+            return none("cannot start the guest that probes KVM: " + e);
         } catch (RuntimeException e) {
             return none(e.getMessage());
         }
     }
 
-    /** Returns why it did not go well, or nothing. */
+    /** Runs a probe guest. Returns the reason for its failure, or an empty string on success. */
     private static String run(Guest guest, Path folder) throws IOException {
         Path kernel = folder.resolve(guest.kernel);
         Path log = guest.logIn(folder);

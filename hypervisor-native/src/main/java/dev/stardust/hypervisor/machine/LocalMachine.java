@@ -4,51 +4,57 @@ import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.GuestMemory;
 
 /**
- * A machine whose guest's memory this process reaches. These calls are synchronous; those that touch memory must have
- * returned before {@link #destroy()} is called, except that they then fail when they come too late.
+ * A virtual machine whose guest memory is accessible from this process, as snapshots and migrations require. The
+ * methods are synchronous. Calls that use guest memory must return before {@link #destroy()} is called, and fail if
+ * they start after it.
  */
 public interface LocalMachine extends Machine {
-    /** What the machine is doing, at once. */
+    /** Returns the current status without waiting. */
     MachineStatus statusNow();
 
     /**
-     * Guest RAM as this process sees it: what the guest wrote since the last {@link #collectDirty} or {@link #pause} may be
-     * missing. It is unmapped by {@link #destroy()}: nobody may use it from then on.
+     * Returns guest RAM as this process sees it. Guest writes since the last {@link #collectDirty} or {@link #pause}
+     * may be missing. The memory must not be used after {@link #destroy()}, which unmaps it.
      */
     GuestMemory memory();
 
-    /** RAM of a machine that has not run, for who writes to it and says so to {@link #filled}: a clone goes on sharing all the rest. */
+    /**
+     * Returns the RAM of a machine that has not run yet, for writing. The caller reports the written pages to {@link
+     * #filled}. A clone keeps sharing all other pages with its base.
+     */
     default GuestMemory memoryToFill() {
         return memory();
     }
 
     /**
-     * The RAM of a machine that has not run and is no clone {@linkplain GuestMemory#beginAs begins as} that file.
+     * {@linkplain GuestMemory#beginAs Maps a file} as the initial RAM content. The machine must not have run and must
+     * not be a clone.
      *
-     * @throws MachineException if it cannot, as where another process maps it
+     * @throws MachineException if that is unsupported, for example because another process maps the RAM
      */
     default void beginAs(int fd) {
-        throw new MachineException("the memory of machine " + name() + " cannot begin as a file");
+        throw new MachineException("machine " + name() + " does not support mapping a file as its initial memory");
     }
 
-    /** These pages of {@link #memoryToFill} have been written. */
+    /** Reports that these pages of {@link #memoryToFill} have been written. */
     default void filled(long firstPage, long count) {}
 
     /**
-     * Puts a saved state into a machine that was built alike and has not run. Memory and disks are brought by the caller,
-     * before the machine is resumed. Afterwards the machine is PAUSED: whole, as if it had been paused here, which is how
-     * a restarted node tells it from one that is still being received.
+     * Restores a saved state into an identically configured machine that has not run. The caller provides the memory
+     * and disk contents before resuming it. Afterwards the machine is PAUSED, which lets a restarted node distinguish
+     * it from a machine that is still being received.
      *
-     * @throws MachineException if the state is damaged, of another kind of machine or of another kind of CPU
+     * @throws MachineException if the state is corrupt, or was saved with another machine configuration or an
+     *     incompatible CPU
      */
     void restoreState(MachineState state);
 
     /**
-     * Pauses it and saves its state, in the shortest pause that it can.
+     * Pauses the machine and saves its state, keeping the downtime as short as possible.
      *
-     * @param paused run as soon as the guest stands still
-     * @param meanwhile run after that if the state takes long; it may collect written pages, of which more may follow.
-     *     Other operations wait for it
+     * @param paused called as soon as the guest is paused
+     * @param meanwhile called next if saving the state is slow. It may collect dirty pages, although more may
+     *     follow. Other operations wait for it
      */
     default MachineState pauseAndSave(Runnable paused, Runnable meanwhile) {
         pause().toCompletableFuture().join();
@@ -56,25 +62,31 @@ public interface LocalMachine extends Machine {
         return saveState().toCompletableFuture().join();
     }
 
-    /** Does ahead what need not wait for the state that is about to come; fails if that could not be restored. */
+    /**
+     * Prepares for an upcoming restore by doing the work that does not need the state. Fails if a restore would be
+     * impossible.
+     */
     default void expectState() {}
 
-    /** As {@link #restoreState} and {@link #resume}; the guest may have run when it fails. */
+    /** Combines {@link #restoreState} and {@link #resume}. If this fails, the guest may already have run. */
     default void restoreAndResume(MachineState state) {
         restoreState(state);
         resume().toCompletableFuture().join();
     }
 
-    /** Starts noting the pages that the guest and the devices write. May take some ms: do it while the guest runs. */
+    /**
+     * Starts tracking the pages that the guest and the devices write. This can take several milliseconds, so call it
+     * while the guest runs.
+     */
     void startDirtyLog();
 
-    /** Stops noting written pages and forgets those not yet collected. */
+    /** Stops dirty page tracking and discards uncollected entries. */
     void stopDirtyLog();
 
     /**
-     * Adds the pages that may have been written since the last call, or since the log was started, to {@code into}. The
-     * guest may run meanwhile: a page that it writes is in this collection or in a later one, and in the one that is made
-     * when it is paused at the latest. Read pages only after this returns.
+     * Adds to {@code into} the pages that may have been written since the last call, or since tracking started. The
+     * guest may keep running. A concurrent write is reported by this call or a later one, at the latest by the call
+     * made after the pause. Read the pages only after this method returns.
      */
     void collectDirty(DirtyBitmap into);
 }

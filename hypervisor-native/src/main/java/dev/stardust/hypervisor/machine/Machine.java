@@ -4,40 +4,40 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 
 /**
- * One virtual machine, wherever it runs: in this process ({@code KvmMachine}) or in a worker process. Whoever drives a
- * VM does so through this interface alone. Every call returns at once; the stage completes when the step is done, or
- * fails with a {@link MachineException} whose text tells the user what failed.
+ * The control interface of one virtual machine, which runs either in this process ({@code KvmMachine}) or in a worker
+ * process. All methods return immediately. The returned stage completes when the operation is done, or fails with a
+ * {@link MachineException} that has a user-readable message.
  */
 public interface Machine {
-    /** The name of the VM this machine runs. */
+    /** Returns the VM's name. */
     String name();
 
-    /** Starts a created machine, or lets a paused one go on. Running already is no error. */
+    /** Starts a new machine or resumes a paused one. Does nothing if it is already running. */
     CompletionStage<Void> resume();
 
     /** Stops all vCPUs and drains the devices; afterwards guest memory and disks do not change. */
     CompletionStage<Void> pause();
 
-    /** Asks the guest's operating system to shut down. Whether it does shows in {@link #status}. */
+    /** Asks the guest's operating system to shut down. Use {@link #status} to see whether it does. */
     CompletionStage<Void> pressPowerButton();
 
-    /** The device and vCPU state of a paused machine, without memory. */
+    /** Saves the device and vCPU state of a paused machine, without its memory. */
     CompletionStage<MachineState> saveState();
 
-    /** What the machine is doing. */
+    /** Returns the machine's current status. */
     CompletionStage<MachineStatus> status();
 
-    /** Its virtio devices in the order of their slots. */
+    /** Returns a report for each virtio device, in slot order. */
     CompletionStage<List<DeviceReport>> devices();
 
     /**
-     * Tells one of its devices how it is to be from now on; refused if it has no such device.
+     * Changes a device's settings at run time, such as the balloon target. Fails if there is no such device.
      *
-     * @param device as its report calls it
-     * @param numbers what they mean is the device's matter: {@link dev.stardust.hypervisor.virtio.VirtioDevice#tell}
+     * @param device the name in the device's report
+     * @param numbers device-specific values; see {@link dev.stardust.hypervisor.virtio.VirtioDevice#tell}
      */
     CompletionStage<Void> tell(String device, long... numbers);
 
-    /** Ends the machine, flushes its disks and frees everything it held. */
+    /** Stops the machine, flushes its disks and releases all its resources. */
     CompletionStage<Void> destroy();
 }

@@ -9,9 +9,9 @@ import java.io.IOException;
 import java.nio.file.Path;
 
 /**
- * What machines of one shape have alike, whatever they are called, boot and have plugged in: RAM, the VM of KVM, its
- * interrupt chips and vCPUs, as they are after power-on. Built in the order that is fast (memory slots before the
- * interrupt chips), closed in the reverse order.
+ * The part of a machine that does not depend on its name, kernel or devices: RAM, the KVM VM, its interrupt chips and
+ * its vCPUs, in their power-on state. Memory slots are created before the interrupt chips because that order is faster.
+ * Resources are closed in reverse order.
  */
 final class MachineCore implements AutoCloseable {
     static final long TSS_ADDRESS = 0xfffb_d000L;
@@ -19,9 +19,9 @@ final class MachineCore implements AutoCloseable {
     static final long IDENTITY_MAP_ADDRESS = 0xfffb_c000L;
 
     /**
-     * What tells one core from another.
+     * The parameters that determine whether two machine cores are interchangeable.
      *
-     * @param base what RAM starts from, or null for zeros
+     * @param base the file with the initial RAM content, or null for zeroed RAM
      */
     record Shape(int memoryMib, Path base, int vcpus, CpuTemplate cpu) {
         static Shape of(MachineSpec spec) {
@@ -50,9 +50,9 @@ final class MachineCore implements AutoCloseable {
     }
 
     /**
-     * Builds one.
+     * Creates a core. No resources are leaked on failure.
      *
-     * @throws MachineException if its base cannot be mapped; nothing is left behind then or when KVM refuses
+     * @throws MachineException if the base's memory file cannot be mapped
      */
     static MachineCore build(Shape shape) {
         Resources resources = new Resources();

@@ -15,7 +15,10 @@ import org.agrona.concurrent.UnsafeBuffer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A machine's vCPUs as KVM has them: 0 starts the guest, the others wait until the guest starts them. */
+/**
+ * Creates, saves and restores a machine's KVM vCPUs. vCPU 0 boots the guest, and the others wait until the guest starts
+ * them.
+ */
 final class MachineCpus {
     private static final Logger LOG = LoggerFactory.getLogger(MachineCpus.class);
 
@@ -29,7 +32,7 @@ final class MachineCpus {
     private final List<KvmVcpu> vcpus = new ArrayList<>();
     private final List<Cpuid> cpuids = new ArrayList<>();
 
-    /** Makes them; closing the VM closes them. */
+    /** Creates the vCPUs. They are closed with the VM. */
     MachineCpus(KvmVm vm, int count, CpuTemplate template, Cpuid host) {
         this.host = host;
         Cpuid offered = template.applyTo(host);
@@ -46,7 +49,7 @@ final class MachineCpus {
         return vcpus;
     }
 
-    /** How fast their TSCs count, or 0 if the host's is not steady. */
+    /** Returns the TSC frequency in kHz, or 0 if the host's TSC is unstable. */
     int tscKhz() {
         try {
             return first().tscKhz();
@@ -59,7 +62,7 @@ final class MachineCpus {
         return vcpus.get(0);
     }
 
-    /** As firmware leaves them; the local APICs with legacy interrupts on LINT0, NMIs on LINT1. */
+    /** Initializes the vCPUs as firmware would. The local APICs get legacy interrupts on LINT0 and NMIs on LINT1. */
     void initAsFirmware() {
         UnsafeBuffer state = new UnsafeBuffer(ByteBuffer.allocateDirect(KvmLapicState.SIZE));
         for (KvmVcpu vcpu : vcpus) {
@@ -71,7 +74,7 @@ final class MachineCpus {
         }
     }
 
-    /** Before a machine that was paused or saved goes on. */
+    /** Notifies the guest that it was paused. Call this before resuming a paused or restored machine. */
     void tellPaused() {
         vcpus.forEach(KvmVcpu::tellPaused);
     }
@@ -83,9 +86,9 @@ final class MachineCpus {
     }
 
     /**
-     * Takes over what saved vCPUs have seen; before {@link #restore}.
+     * Restores the CPUID leaves of the saved vCPUs. Call this before {@link #restore}.
      *
-     * @throws MachineException if this host's CPU cannot show it
+     * @throws MachineException if this host's CPU lacks one of their features
      */
     void restoreCpuids(StateReader in) {
         for (int id = 0; id < vcpus.size(); id++) {
@@ -99,8 +102,7 @@ final class MachineCpus {
         int khz = MachineStates.tscKhz(in);
         if (!vcpus.stream().allMatch(vcpu -> vcpu.keepTscKhz(khz))) {
             LOG.warn(
-                    "the guest's TSC ran at {} kHz where it was saved, which this host cannot do: its time is right only by"
-                            + " kvm-clock",
+                    "this host cannot run the guest's time stamp counter (TSC) at its saved frequency of {}" + " kHz. The guest's clock stays correct only if it uses kvm-clock",
                     khz);
         }
         for (int id = 0; id < vcpus.size(); id++) {

@@ -18,16 +18,21 @@ import java.util.function.BiConsumer;
 import java.util.stream.IntStream;
 import org.agrona.DirectBuffer;
 
-/** A machine's virtio devices: each in a slot of fixed address and interrupt, served off the vCPUs' threads. */
+/**
+ * Attaches and manages a machine's virtio devices. Each device has a slot with a fixed MMIO address and interrupt.
+ * Requests are served on queue worker threads, not on vCPU threads.
+ */
 final class MachineDevices {
-    /** As many as there are interrupt lines for them. */
+    /** Limited by the number of available interrupt lines. */
     static final int MAX_DEVICES = 16;
 
     private static final long FIRST_ADDRESS = 0xd000_0000L;
     private static final int FIRST_GSI = 5;
     private static final int NOTIFY_WIDTH = 4;
 
-    /** A guest may break rules as fast as it likes: that many are told of at once, and one each second. */
+    /**
+     * Limits fault reports to a burst of four and then one per second, because a guest can cause faults at any rate.
+     */
     private static final RateLimit TOLD_FAULTS = new RateLimit(Rate.UNLIMITED, new Rate(1, 4, 0));
 
     private final BiConsumer<String, String> faults;
@@ -40,10 +45,10 @@ final class MachineDevices {
     private record Plugged(String name, VirtioDevice device, MmioTransport transport) {}
 
     /**
-     * None yet.
+     * Creates an empty device set.
      *
-     * @param faults hears of a device, by its name, what its driver did that stopped it
-     * @param resources closes what {@link #plug} makes
+     * @param faults receives the device's name and the driver error that stopped it
+     * @param resources takes ownership of the resources that {@link #plug} creates
      */
     MachineDevices(BiConsumer<String, String> faults, GuestMemory memory, KvmVm vm, Bus bus, Resources resources) {
         this.faults = faults;
@@ -53,11 +58,11 @@ final class MachineDevices {
         this.resources = resources;
     }
 
-    /** Puts a device into the next slot, before the machine runs. */
+    /** Attaches a device to the next free slot. Must be called before the machine runs. */
     void plug(String name, VirtioDevice device, QueueWorker worker) {
         int index = plugged.size();
         if (index == MAX_DEVICES) {
-            throw new MachineException("it takes at most " + MAX_DEVICES + " virtio devices");
+            throw new MachineException("a VM can have at most " + MAX_DEVICES + " virtio devices. Use fewer disks, host directories or other devices");
         }
         VirtioSlot slot = slot(index);
         EventFd interrupt = resources.add(new EventFd());
@@ -91,7 +96,7 @@ final class MachineDevices {
         return slots;
     }
 
-    /** The slots of a kind of device, in order. */
+    /** Returns the slots of the devices with the given virtio device id, in order. */
     List<VirtioSlot> slotsOf(int deviceId) {
         return IntStream.range(0, plugged.size())
                 .filter(i -> plugged.get(i).device().deviceId() == deviceId)
@@ -99,7 +104,7 @@ final class MachineDevices {
                 .toList();
     }
 
-    /** The device that messages call so. */
+    /** Finds a device by name. */
     Optional<VirtioDevice> named(String name) {
         return plugged.stream()
                 .filter(p -> p.name().equals(name))
@@ -118,12 +123,12 @@ final class MachineDevices {
                 .toList();
     }
 
-    /** Lets requests be served, first those that wait. */
+    /** Resumes request processing, starting with the pending requests. */
     void resume() {
         plugged.forEach(p -> p.transport().resume());
     }
 
-    /** Returns when no request is under way; none is served afterwards. */
+    /** Waits for in-flight requests to finish, and stops request processing. */
     void pause() {
         plugged.forEach(p -> p.transport().pause());
     }

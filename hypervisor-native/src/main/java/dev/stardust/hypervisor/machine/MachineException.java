@@ -1,6 +1,6 @@
 package dev.stardust.hypervisor.machine;
 
-/** A step of a machine failed; the message tells the user what failed and, where known, what mends it. */
+/** Thrown when an operation on a machine fails. The message is for the user and includes the fix, if known. */
 public final class MachineException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -37,7 +37,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The parts of one machine: its core, and what its spec plugs into it. Closed in the reverse order of how it was built.
+ * Assembles the virtual hardware of one machine: the core (RAM and vCPUs), the platform devices and the virtio devices
+ * of its spec. The parts are closed in reverse order of creation.
  */
 final class MachineHardware implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MachineHardware.class);
@@ -47,7 +48,7 @@ final class MachineHardware implements AutoCloseable {
 
     private static final int MAX_VCPUS = 32;
 
-    /** The IOAPIC's last pin; those before are the serial port's and the virtio devices'. */
+    /** The IOAPIC's last pin. The serial port and the virtio devices use lower pins. */
     private static final int EVENT_GSI = 23;
 
     private final Resources resources;
@@ -62,7 +63,7 @@ final class MachineHardware implements AutoCloseable {
     private final List<BlockBackend> backends;
     private final MemorySlots slots;
 
-    /** Null if no BIOS starts the machine. */
+    /** Null unless the machine boots from a BIOS. */
     private final BiosHardware bios;
 
     private MachineHardware(
@@ -108,7 +109,10 @@ final class MachineHardware implements AutoCloseable {
         }
     }
 
-    /** A machine without a console is better than none: its path may be too long for a socket. */
+    /**
+     * Falls back to the log alone if the socket cannot be created, for example because its path is too long. The
+     * machine should still start.
+     */
     private ConsoleBackend console(MachineSpec spec, SerialLog log) {
         if (spec.console() == null) {
             return log;
@@ -152,14 +156,14 @@ final class MachineHardware implements AutoCloseable {
     }
 
     private static void check(MachineSpec spec, List<BlockBackend> disks) {
-        require(!spec.name().isEmpty(), "it has no name");
+        require(!spec.name().isEmpty(), "its name is empty");
         require(
                 spec.memoryMib() >= 1 && spec.memoryMib() <= MemoryLayout.MOST_MIB,
-                spec.memoryMib() + " MiB of memory; it takes 1 to " + MemoryLayout.MOST_MIB);
-        require(spec.vcpus() >= 1 && spec.vcpus() <= MAX_VCPUS, spec.vcpus() + " vCPUs; it takes 1 to " + MAX_VCPUS);
+                "the memory size must be 1 to " + MemoryLayout.MOST_MIB + " MiB, not " + spec.memoryMib() + " MiB");
+        require(spec.vcpus() >= 1 && spec.vcpus() <= MAX_VCPUS, "the number of vCPUs must be 1 to " + MAX_VCPUS + ", not " + spec.vcpus());
         require(
                 spec.disks().size() == disks.size(),
-                spec.disks().size() + " disks are specified, " + disks.size() + " given");
+                spec.disks().size() + " disks are specified, but " + disks.size() + " disk backends were provided");
     }
 
     private static void require(boolean ok, String otherwise) {
@@ -180,14 +184,14 @@ final class MachineHardware implements AutoCloseable {
         BootLoader.load(spec.boot(), new BootTarget(memory, rsdp, bareWords())).applyTo(cpus.first());
     }
 
-    /** Where a BIOS looks for what to boot: on CDs, then on disks. */
+    /** Returns the BIOS boot order: CDs first, then disks. */
     private List<VirtioSlot> bootOrder() {
         return Stream.of(ScsiDevice.DEVICE_ID, BlockDevice.DEVICE_ID)
                 .flatMap(kind -> devices.slotsOf(kind).stream())
                 .toList();
     }
 
-    /** What a kernel that does not read ACPI tables is told, in Linux's words. */
+    /** Returns the Linux-style kernel arguments that describe the devices to a kernel without an ACPI parser. */
     private String bareWords() {
         StringBuilder words = new StringBuilder();
         for (VirtioSlot slot : devices.slots()) {
@@ -216,7 +220,7 @@ final class MachineHardware implements AutoCloseable {
         return slots;
     }
 
-    /** Makes ready for the vCPUs, all of them parked, to run. */
+    /** Prepares to resume the vCPUs, which must all be parked. */
     void prepareToRun() {
         cpus.tellPaused();
         startDevices();
@@ -227,7 +231,7 @@ final class MachineHardware implements AutoCloseable {
         serial.resume();
     }
 
-    /** Returns when no request of a device is under way; what the guest asks for meanwhile waits. */
+    /** Waits for in-flight device requests to finish. New requests stay queued. */
     void pauseDevices() {
         serial.pause();
         devices.pause();
@@ -251,7 +255,7 @@ final class MachineHardware implements AutoCloseable {
 
     MachineState save() {
         if (bios != null) {
-            throw new MachineException("a BIOS started it, and of such a machine no state can be saved");
+            throw new MachineException("saving the state of a VM that booted from a BIOS is not supported");
         }
         StateWriter out = new StateWriter().add(StateSection.PLATFORM, 0, platform.toBytes());
         MachineStates.saveVm(vm, cpus.tscKhz(), out);
@@ -266,7 +270,7 @@ final class MachineHardware implements AutoCloseable {
         PlatformState saved = PlatformState.read(in.section(StateSection.PLATFORM, 0));
         if (!saved.equals(platform)) {
             throw new MachineException(
-                    "the saved machine state is of a machine with " + saved + "; this one has " + platform);
+                    "the saved machine state is for a machine with " + saved + ", but this machine has " + platform);
         }
         cpus.restoreCpuids(in);
         MachineStates.restoreVm(vm, in);
@@ -276,7 +280,7 @@ final class MachineHardware implements AutoCloseable {
         serial.restore(in.section(StateSection.SERIAL, 0));
     }
 
-    /** Stops the devices, brings the disks to stable storage and closes everything. */
+    /** Stops the devices, flushes the disks and releases all resources. */
     @Override
     public void close() {
         pauseDevices();

@@ -13,12 +13,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What all machines in this process have in common, whatever runs their guests: the phases that they go through, of which a
- * listener hears in order, and operations that are done one after the other, on a thread of the machine that exists while
- * there is something to do. May be used by any thread.
+ * The lifecycle state machine of a VM in this process, shared by all hypervisor backends. It tracks the phase, notifies
+ * a listener of changes in order, and runs operations one at a time. Operations run on a per-machine thread that exits
+ * when idle. Thread-safe.
  */
 public final class MachineLife {
-    /** Why a machine has ended that was asked to. */
+    /** The end reason of a machine that was stopped on request. */
     public static final String DESTROYED = "destroyed";
 
     private static final Logger LOG = LoggerFactory.getLogger(MachineLife.class);
@@ -35,20 +35,20 @@ public final class MachineLife {
     private long startedNs;
     private boolean started;
 
-    /** Why a guest that runs does not get on; shown to the user. */
+    /** The user-readable reason why a running guest is blocked, or empty. */
     private String waitsFor = "";
 
-    /** Held by each operation, so that none meets another half done. Guards what follows. */
+    /** Held during each operation, so that operations never interleave. Guards the fields below. */
     private final Object operation = new Object();
 
     private boolean bootable;
     private boolean destroyed;
 
     /**
-     * That of a new machine.
+     * Creates the lifecycle of a new machine.
      *
-     * @param bootable whether it can run without a state
-     * @param exits how often the guest has been left so far
+     * @param bootable whether the machine can run without restoring a state
+     * @param exits supplies the number of VM exits so far
      */
     public MachineLife(String name, boolean bootable, LongSupplier exits, MachineListener listener) {
         this.name = name;
@@ -62,15 +62,15 @@ public final class MachineLife {
                     return thread;
                 });
         executor.allowCoreThreadTimeOut(true);
-        executor.prestartCoreThread(); // it comes up while the machine is built
+        executor.prestartCoreThread(); // The thread starts while the machine is being created.
     }
 
-    /** Does an operation on the machine's thread; it fails if the machine was destroyed. */
+    /** Runs an operation on the machine's thread. The operation fails if the machine was destroyed. */
     public <T> CompletionStage<T> submit(String what, Supplier<T> work) {
         return queue(executor, () -> operate(what, work));
     }
 
-    /** As {@link #submit}, for what returns nothing. */
+    /** Like {@link #submit}, for an operation without a result. */
     public CompletionStage<Void> submit(String what, Runnable work) {
         return submit(what, () -> {
             work.run();
@@ -78,7 +78,10 @@ public final class MachineLife {
         });
     }
 
-    /** Ends the machine on its thread: {@code halt} stops what runs, {@code free} lets go of all. Once; later calls do nothing. */
+    /**
+     * Destroys the machine on its thread. {@code halt} stops execution, and {@code free} releases the resources. Later
+     * calls do nothing.
+     */
     public CompletionStage<Void> destroy(Runnable halt, Runnable free) {
         return queue(
                 executor,
@@ -106,9 +109,9 @@ public final class MachineLife {
     }
 
     /**
-     * Does an operation on this thread.
+     * Runs an operation on the calling thread.
      *
-     * @throws MachineException if it fails, that says what failed, or if the machine was destroyed
+     * @throws MachineException if the operation fails or the machine was destroyed
      */
     public <T> T operate(String what, Supplier<T> work) {
         return exclusively(what, () -> {
@@ -119,7 +122,7 @@ public final class MachineLife {
         });
     }
 
-    /** As the other, for what returns nothing. */
+    /** Runs an operation without a result on the calling thread. */
     public void operate(String what, Runnable work) {
         operate(what, () -> {
             work.run();
@@ -137,7 +140,7 @@ public final class MachineLife {
         }
     }
 
-    /** The machine as it is. */
+    /** Returns the current status. */
     public MachineStatus status() {
         synchronized (phaseLock) {
             long uptimeMs = started ? TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startedNs) : 0;
@@ -145,21 +148,22 @@ public final class MachineLife {
         }
     }
 
-    /** Whether it runs. */
     public boolean running() {
         synchronized (phaseLock) {
             return phase == Phase.RUNNING;
         }
     }
 
-    /** Whether it ever ran. */
+    /** Returns whether the machine has ever run. */
     public boolean started() {
         synchronized (phaseLock) {
             return started;
         }
     }
 
-    /** Whether it has to be set going; fails if it cannot be. Within an operation. */
+    /**
+     * Returns whether the machine still needs to be resumed, and throws if it cannot be. Call this within an operation.
+     */
     public boolean mustRun() {
         synchronized (phaseLock) {
             requireNotOver();
@@ -170,7 +174,7 @@ public final class MachineLife {
         }
     }
 
-    /** It runs from now on, unless it is over. */
+    /** Enters the RUNNING phase. Throws if the machine has ended or failed. */
     public void runs() {
         synchronized (phaseLock) {
             requireNotOver();
@@ -182,7 +186,10 @@ public final class MachineLife {
         }
     }
 
-    /** Says what its guest waits for, or nothing, which is told of a machine that runs. */
+    /**
+     * Sets the reason why the guest is blocked, or clears it with an empty string. The status shows it while the
+     * machine is running.
+     */
     public void waitsFor(String what) {
         synchronized (phaseLock) {
             waitsFor = what;
@@ -192,7 +199,7 @@ public final class MachineLife {
         }
     }
 
-    /** Whether it has to be halted; fails if it cannot be. */
+    /** Returns whether the machine still needs to be paused, and throws if it cannot be. */
     public boolean mustPause() {
         synchronized (phaseLock) {
             requireNotOver();
@@ -203,7 +210,7 @@ public final class MachineLife {
         }
     }
 
-    /** It stands still from now on, unless it is over. */
+    /** Enters the PAUSED phase. Throws if the machine has ended or failed. */
     public void paused() {
         synchronized (phaseLock) {
             requireNotOver();
@@ -211,21 +218,24 @@ public final class MachineLife {
         }
     }
 
-    /** Fails unless a state may be restored. */
+    /** Throws unless a state can be restored into this machine. */
     public void requireNew() {
-        require(Phase.CREATED, "has run already; a state goes into a new machine only");
+        require(Phase.CREATED, "has run already, and a saved state can be restored only into a new machine");
         if (bootable) {
-            throw new MachineException("it has a kernel to boot; give no kernel to restore a state");
+            throw new MachineException("it has a kernel to boot. To restore a saved state, create the machine without a kernel");
         }
     }
 
-    /** A state was restored: it can go on. Within an operation. */
+    /** Records that a state was restored, so the machine can be resumed. Call this within an operation. */
     public void restored() {
         paused();
         bootable = true;
     }
 
-    /** The guest is over, which it is once only; may come while an operation is under way. */
+    /**
+     * Records that the guest ended or failed. Only the first call has an effect. May be called while an operation is
+     * running.
+     */
     public void end(Phase how, String why) {
         synchronized (phaseLock) {
             if (phase != Phase.ENDED && phase != Phase.FAILED) {
@@ -234,7 +244,7 @@ public final class MachineLife {
         }
     }
 
-    /** Fails, saying that the machine {@code otherwise}, if it is in another phase. */
+    /** Throws if the machine is not in the wanted phase. {@code otherwise} completes the message "it ...". */
     public void require(Phase wanted, String otherwise) {
         synchronized (phaseLock) {
             if (phase != wanted) {
@@ -250,7 +260,10 @@ public final class MachineLife {
         }
     }
 
-    /** Changes the phase, under its lock, and tells the listener in that order. */
+    /**
+     * Changes the phase and queues the listener's notification. The caller holds the phase lock, which keeps
+     * notifications in order.
+     */
     private void enter(Phase next, String why) {
         phase = next;
         reason = why;
@@ -259,7 +272,7 @@ public final class MachineLife {
             try {
                 listener.phaseChanged(status);
             } catch (RuntimeException e) {
-                LOG.error("the listener of machine {} failed at {}", name, status, e);
+                LOG.error("the listener of machine {} failed while handling status {}", name, status, e);
             }
         });
     }

@@ -1,21 +1,21 @@
 package dev.stardust.hypervisor.machine;
 
-/** Hears of a machine's phases and of faults of its guest. */
+/** Receives a machine's phase changes and the device faults that its guest causes. */
 @FunctionalInterface
 public interface MachineListener {
     /**
-     * The machine came into another phase, or is in the same for another reason. Calls come in order, one at a time, on a thread of the machine: they must
-     * not wait for it, but may call its asynchronous methods.
+     * Called when the phase or its reason changes. Calls arrive in order, one at a time, on the machine's thread. The
+     * listener may call the machine's asynchronous methods, but must not wait for them.
      */
     void phaseChanged(MachineStatus status);
 
     /**
-     * The guest's driver broke a device's rules, and the device stopped until it is reset. Called on a thread that serves
-     * the guest: it must return soon. A guest that does so again and again is told of now and then only; how often it did
-     * is in {@link Machine#devices}.
+     * Called when a guest driver violates the virtio protocol, which stops the device until it is reset. The call runs
+     * on a thread that serves the guest and must return quickly. Calls are rate-limited; {@link Machine#devices} has
+     * the full count.
      *
      * @param device the device's name, such as {@code disk 0}
-     * @param message what the driver did
+     * @param message a description of the violation
      */
     default void deviceFaulted(String device, String message) {}
 }

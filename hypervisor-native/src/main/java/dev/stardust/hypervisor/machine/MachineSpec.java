@@ -7,18 +7,17 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * What a machine is made of. Disks are given as opened backends when the machine is built, in the order of
- * {@code disks}.
+ * The hardware configuration of a virtual machine. The open disk backends are passed separately when the machine is
+ * created, in the order of {@code disks}.
  *
- * @param name the VM's name; vCPU threads are called {@code vcpu<n>-<name>} (cut to the 15 bytes a thread
- *     name holds)
+ * @param name the VM's name; vCPU threads are called {@code vcpu<n>-<name>}, truncated to 15 bytes
  * @param memoryMib guest RAM in MiB
  * @param vcpus number of vCPUs
- * @param cpu the features that the guest sees
- * @param boot what to start, or null for a machine whose state will be restored
- * @param base a file of exactly {@code memoryMib} MiB that RAM starts from as a private mapping, or null for zeroed RAM
+ * @param cpu the CPU model that the guest sees
+ * @param boot the kernel or BIOS to boot, or null if a saved state will be restored
+ * @param base a file of exactly {@code memoryMib} MiB that is mapped copy-on-write as RAM, or null for zeroed RAM
  * @param serialLog the file that the guest's serial output is appended to
- * @param console where the guest's serial port is a unix socket to be read and typed into, or null for nowhere
+ * @param console the Unix socket for interactive access to the serial port, or null for none
  * @param disks the disks in order
  */
 public record MachineSpec(
@@ -35,49 +34,45 @@ public record MachineSpec(
         disks = List.copyOf(disks);
     }
 
-    /**
-     * A machine of one vCPU with what its host's CPU has, without anything to start, base or disk.
-     *
-     * @param serialLog as in the record
-     */
+    /** Returns a spec with one vCPU, the host's CPU model, and no kernel, base or disks. */
     public static MachineSpec of(String name, int memoryMib, Path serialLog) {
         return new MachineSpec(name, memoryMib, 1, CpuTemplate.HOST, null, null, serialLog, null, List.of());
     }
 
-    /** The same with so many vCPUs that see these features. */
+    /** Returns a copy with the given vCPU count and CPU model. */
     public MachineSpec withCpus(int count, CpuTemplate template) {
         return new MachineSpec(name, memoryMib, count, template, boot, base, serialLog, console, disks);
     }
 
-    /** The same that starts this. */
+    /** Returns a copy with the given boot configuration. */
     public MachineSpec withBoot(BootSpec start) {
         return new MachineSpec(name, memoryMib, vcpus, cpu, start, base, serialLog, console, disks);
     }
 
-    /** The same on a base. */
+    /** Returns a copy whose RAM starts from the given base file. */
     public MachineSpec withBase(Path file) {
         return new MachineSpec(name, memoryMib, vcpus, cpu, boot, file, serialLog, console, disks);
     }
 
-    /** The same with a console there. */
+    /** Returns a copy with the given console socket. */
     public MachineSpec withConsole(Path socket) {
         return new MachineSpec(name, memoryMib, vcpus, cpu, boot, base, serialLog, socket, disks);
     }
 
-    /** The same with these disks. */
+    /** Returns a copy with the given disks. */
     public MachineSpec withDisks(List<Disk> list) {
         return new MachineSpec(name, memoryMib, vcpus, cpu, boot, base, serialLog, console, list);
     }
 
     /**
-     * A virtio-blk disk.
+     * The settings of one virtio-blk disk.
      *
-     * @param serial what the guest reads as the disk's id, at most 20 bytes of ASCII
+     * @param serial the serial number that the guest sees, at most 20 bytes of ASCII
      * @param readOnly whether writes are refused
-     * @param limit what it is allowed
+     * @param limit the disk's I/O rate limit
      */
     public record Disk(String serial, boolean readOnly, RateLimit limit) {
-        /** One without a limit. */
+        /** Creates a disk without a rate limit. */
         public Disk(String serial, boolean readOnly) {
             this(serial, readOnly, RateLimit.NONE);
         }

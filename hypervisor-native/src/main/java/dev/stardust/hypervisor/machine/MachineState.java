@@ -1,9 +1,11 @@
 package dev.stardust.hypervisor.machine;
 
 /**
- * Everything of a paused machine except memory and disks: clock, interrupt controllers, vCPUs, devices.
+ * The serialized state of a paused machine: clock, interrupt controllers, vCPUs and devices. It excludes memory and
+ * disk contents.
  *
- * @param bytes the state in the format that {@code docs/formats.md} describes (magic, version, checksum)
+ * @param bytes the state in the format that {@code docs/internals/formats-vmm.md} describes (magic, version,
+ *     checksum)
  */
 public record MachineState(byte[] bytes) {
     @Override

@@ -15,8 +15,9 @@ import org.agrona.DirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * Saves and restores what KVM holds of a machine. The order matters: VCPU_EVENTS last, so that nothing set before it
- * drops a pending event; MSRS after LAPIC, since the TSC deadline needs the timer's mode; REGS after SREGS2.
+ * Saves and restores the VM and vCPU state that KVM holds. The restore order matters. VCPU_EVENTS comes last, so that
+ * no later call drops a pending event. MSRS comes after LAPIC, because the TSC deadline needs the timer's mode. REGS
+ * comes after SREGS2.
  */
 final class MachineStates {
     /** A fixed-size part of a vCPU and the ioctls that read and write it. */
@@ -45,7 +46,7 @@ final class MachineStates {
 
     static void saveVm(KvmVm vm, int tscKhz, StateWriter out) {
         UnsafeBuffer clock = vm.getClock();
-        clock.putInt(KvmClockData.PAD, tscKhz, ByteOrder.LITTLE_ENDIAN); // The kernel has nothing there.
+        clock.putInt(KvmClockData.PAD, tscKhz, ByteOrder.LITTLE_ENDIAN); // The kernel does not use this padding field.
         out.add(StateSection.CLOCK, 0, clock);
         out.add(StateSection.SAVED_AT, 0, SavedAt.now().toBytes());
         for (int chip = 0; chip < KvmVm.IRQCHIPS; chip++) {
@@ -53,7 +54,7 @@ final class MachineStates {
         }
     }
 
-    /** How fast the saved guest's TSC counted, or 0 if the state does not tell. */
+    /** Returns the saved guest's TSC frequency in kHz, or 0 if the state does not record it. */
     static int tscKhz(StateReader in) {
         return Math.max(0, in.section(StateSection.CLOCK, 0).getInt(KvmClockData.PAD, ByteOrder.LITTLE_ENDIAN));
     }
@@ -65,7 +66,7 @@ final class MachineStates {
         for (int chip = 0; chip < KvmVm.IRQCHIPS; chip++) {
             UnsafeBuffer state = nativeCopy(in.section(StateSection.IRQCHIP, chip));
             if (state.getInt(KvmIrqchip.CHIP_ID) != chip) {
-                throw new MachineException("the saved machine state has its interrupt chips mixed up");
+                throw new MachineException("the saved machine state is damaged: an interrupt controller section has the wrong chip id");
             }
             vm.setIrqchip(state);
         }
@@ -93,9 +94,9 @@ final class MachineStates {
     }
 
     /**
-     * The CPUID leaves that a saved vCPU has seen.
+     * Reads the CPUID leaves of a saved vCPU.
      *
-     * @throws MachineException if this host cannot show them
+     * @throws MachineException if this host's CPU lacks one of their features
      */
     static Cpuid cpuid(StateReader in, int id, Cpuid host) {
         Cpuid saved;
@@ -106,8 +107,7 @@ final class MachineStates {
         }
         String missing = saved.missingOn(host);
         if (missing != null) {
-            throw new MachineException("this host's CPU lacks what the saved guest has seen: " + missing
-                    + "; restore it on a host with a CPU at least as new");
+            throw new MachineException("this host's CPU lacks features that the saved guest uses: " + missing + ". Restore the VM on a host whose CPU is at least as new as the original host's");
         }
         return saved;
     }
@@ -116,7 +116,7 @@ final class MachineStates {
         UnsafeBuffer msrs = nativeCopy(section);
         int bytes = msrs.capacity() - KvmMsrs.SIZE;
         if (bytes < 0 || bytes % KvmMsrEntry.SIZE != 0 || msrs.getInt(KvmMsrs.NMSRS) != bytes / KvmMsrEntry.SIZE) {
-            throw new MachineException("the saved machine state has a bad list of MSRs");
+            throw new MachineException("the saved machine state is damaged: its list of CPU registers (MSRs) is invalid");
         }
         return msrs;
     }

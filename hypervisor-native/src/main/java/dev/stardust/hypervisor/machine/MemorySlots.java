@@ -8,18 +8,18 @@ import java.nio.ByteBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * The slots of KVM that RAM is in, one for each region, and the log of written pages: those that the guest wrote, as the kernel
- * notes them, and those that the devices wrote, which it does not see.
+ * Registers guest RAM with KVM, one memory slot per region, and tracks dirty pages. It merges the guest's writes, which
+ * the kernel logs, with the writes of emulated devices, which the kernel does not see.
  */
 final class MemorySlots {
-    /** A BIOS's; those of RAM follow. */
+    /** The slot of the BIOS ROM. The RAM slots follow it. */
     static final int ROM = 0;
 
     private final KvmVm vm;
     private final GuestMemory memory;
     private UnsafeBuffer kernelBitmap;
 
-    /** Gives a VM its RAM. */
+    /** Registers the RAM regions with the VM. */
     MemorySlots(KvmVm vm, GuestMemory memory) {
         this.vm = vm;
         this.memory = memory;
@@ -50,10 +50,10 @@ final class MemorySlots {
         }
     }
 
-    /** Moves what was noted into a bitmap of all pages. */
+    /** Moves the pages logged as dirty into {@code into}, which covers all RAM. */
     void collectDirty(DirtyBitmap into) {
         if (kernelBitmap == null) {
-            throw new MachineException("its writes are not being logged");
+            throw new MachineException("dirty page tracking has not been started");
         }
         int slot = ROM;
         for (MemoryRegion region : memory.regions()) {

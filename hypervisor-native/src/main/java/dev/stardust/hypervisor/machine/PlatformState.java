@@ -5,7 +5,8 @@ import java.nio.ByteOrder;
 import org.agrona.DirectBuffer;
 
 /**
- * What a state fits to: a machine must be built alike before a state goes into it.
+ * The machine configuration recorded in a saved state. The state can be restored only into a machine with the same
+ * values.
  *
  * @param memoryMib guest RAM in MiB
  * @param vcpus number of vCPUs

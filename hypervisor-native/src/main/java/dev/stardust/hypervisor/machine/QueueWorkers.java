@@ -3,9 +3,9 @@ package dev.stardust.hypervisor.machine;
 import dev.stardust.hypervisor.virtio.QueueWorker;
 
 /**
- * The threads that serve the disks of all machines of this process. A few, shared: a thread for each machine would cost
- * memory, one for all would let a slow disk delay every guest. They are made when first needed and live as long as the
- * process.
+ * A small pool of threads that serve the virtio queues of all machines in this process. One thread per machine would
+ * waste memory, and a single thread would let one slow disk delay every guest. The threads start on first use and run
+ * until the process exits.
  */
 final class QueueWorkers {
     private static final QueueWorker[] WORKERS = new QueueWorker[4];
@@ -14,7 +14,7 @@ final class QueueWorkers {
 
     private QueueWorkers() {}
 
-    /** The worker whose turn it is. */
+    /** Returns the next queue worker, round-robin. */
     static synchronized QueueWorker take() {
         int turn = next;
         next = (next + 1) % WORKERS.length;

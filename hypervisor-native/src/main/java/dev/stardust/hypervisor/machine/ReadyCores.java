@@ -8,10 +8,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps the core of one machine ready, of the shape that was asked for last, so that the next one of that shape does not
- * wait for KVM to make it. It is made some time after the last machine was, when that one's start needs the CPU no more;
- * its RAM takes no memory until it is written. A machine on a base has its core made when it is asked for, since the file
- * may be another by then.
+ * A warm pool that holds one pre-created KVM VM with RAM and vCPUs (a machine core), so that the next machine starts
+ * faster. The core has the size and CPU model that were requested last. It is created after a delay, so that it does
+ * not compete for CPU with the machine that is starting. Its RAM uses no host memory until it is written. Machines that
+ * start from a base do not use the pool, because the base's file may be replaced in the meantime.
  */
 public final class ReadyCores implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ReadyCores.class);
@@ -24,9 +24,9 @@ public final class ReadyCores implements AutoCloseable {
     private boolean closed;
 
     /**
-     * Makes one that has nothing ready yet.
+     * Creates an empty pool.
      *
-     * @param delayMs how long after a machine was made the next core is
+     * @param delayMs the delay between a request and the creation of the next core
      */
     public ReadyCores(long delayMs) {
         this.delayMs = delayMs;
@@ -40,7 +40,10 @@ public final class ReadyCores implements AutoCloseable {
         executor.setRemoveOnCancelPolicy(true);
     }
 
-    /** Gives the core that is ready, or a new one; it belongs to the caller. Errors as {@link MachineCore#build}. */
+    /**
+     * Returns the pre-created core if it matches, or else a new one. The caller owns it. Throws like {@link
+     * MachineCore#build}.
+     */
     MachineCore take(Shape shape) {
         MachineCore core = shape.base() == null ? takeReady(shape) : null;
         return core == null ? MachineCore.build(shape) : core;
@@ -77,11 +80,11 @@ public final class ReadyCores implements AutoCloseable {
                 other.close();
             }
         } catch (RuntimeException e) {
-            LOG.debug("no machine of {} is kept ready: {}", shape, e.getMessage());
+            LOG.debug("cannot pre-create a machine with {}: {}", shape, e.getMessage());
         }
     }
 
-    /** Returns what is to be closed, or null. */
+    /** Stores a new core. Returns the core that the caller must close, or null. */
     private synchronized MachineCore replace(MachineCore core) {
         if (closed) {
             return core;
@@ -91,7 +94,7 @@ public final class ReadyCores implements AutoCloseable {
         return before;
     }
 
-    /** Frees what is ready and keeps nothing ready any more. */
+    /** Releases the pre-created core and stops creating new ones. */
     @Override
     public void close() {
         MachineCore last;

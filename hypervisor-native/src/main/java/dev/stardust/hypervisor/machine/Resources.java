@@ -3,17 +3,21 @@ package dev.stardust.hypervisor.machine;
 import java.util.ArrayDeque;
 import java.util.Deque;
 
-/** What must be given back, in the reverse order of how it was taken. One failure does not keep the others open. */
+/**
+ * A stack of resources that are closed in reverse order of addition. If closing one fails, the others are still closed.
+ */
 public final class Resources implements AutoCloseable {
     private final Deque<AutoCloseable> open = new ArrayDeque<>();
 
-    /** Takes note of one more. */
+    /** Adds a resource and returns it. */
     public <T extends AutoCloseable> T add(T resource) {
         open.push(resource);
         return resource;
     }
 
-    /** Gives everything back after building failed for that reason, which also takes note of what goes wrong now. */
+    /**
+     * Closes all resources after a failed construction. Errors are added to {@code reason} as suppressed exceptions.
+     */
     public void closeAfter(Throwable reason) {
         try {
             close();
@@ -23,9 +27,9 @@ public final class Resources implements AutoCloseable {
     }
 
     /**
-     * Gives everything back.
+     * Closes all resources.
      *
-     * @throws MachineException with the first failure, after all were tried
+     * @throws MachineException with the first failure, after all resources were tried
      */
     @Override
     public void close() {
@@ -35,7 +39,7 @@ public final class Resources implements AutoCloseable {
                 open.pop().close();
             } catch (Exception e) {
                 if (failure == null) {
-                    failure = new MachineException("could not close all of the machine: " + e.getMessage(), e);
+                    failure = new MachineException("cannot release all resources of the machine: " + e.getMessage(), e);
                 } else {
                     failure.addSuppressed(e);
                 }

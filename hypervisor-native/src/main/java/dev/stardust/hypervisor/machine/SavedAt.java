@@ -7,15 +7,15 @@ import java.util.concurrent.TimeUnit;
 import org.agrona.DirectBuffer;
 
 /**
- * When a state was saved by the clock on the wall, which hosts share: so that a guest's clock goes on with the right
- * time, however long the state lay about.
+ * The wall-clock time at which a machine state was saved. A restore, on any host, advances the guest's clock by the
+ * time that has passed since then.
  *
  * @param unixNs nanoseconds since 1970 in UTC
  */
 record SavedAt(long unixNs) {
     static final int SIZE = Long.BYTES;
 
-    /** Kept below what a guest's signed clock of nanoseconds takes, whatever a damaged state says: ten years. */
+    /** Ten years. This limit keeps a corrupt timestamp from overflowing the guest's signed nanosecond clock. */
     private static final long MOST_NS = TimeUnit.DAYS.toNanos(3652);
 
     static SavedAt now() {
@@ -34,7 +34,10 @@ record SavedAt(long unixNs) {
                 .array();
     }
 
-    /** Nanoseconds since then; none where the clocks of two hosts disagree or the state is not of our time. */
+    /**
+     * Returns the nanoseconds since the save, or 0 if the result is negative (clock skew between hosts) or implausibly
+     * large.
+     */
     long elapsedNs(SavedAt now) {
         long elapsed = now.unixNs - unixNs;
         return elapsed < 0 || elapsed > MOST_NS ? 0 : elapsed;

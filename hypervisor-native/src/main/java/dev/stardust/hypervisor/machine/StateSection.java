@@ -12,9 +12,9 @@ enum StateSection {
     CLOCK(2, KvmStructs.KvmClockData.SIZE),
     /** {@code kvm_irqchip}, one for each of the three chips. */
     IRQCHIP(3, KvmStructs.KvmIrqchip.SIZE),
-    /** When all this was saved. */
+    /** The wall-clock time of the save. */
     SAVED_AT(4, SavedAt.SIZE),
-    /** {@code kvm_cpuid2} with its entries, of each vCPU, as the following. */
+    /** {@code kvm_cpuid2} with its entries. This section and those up to {@code VCPU_EVENTS} occur once per vCPU. */
     CPUID(16),
     MP_STATE(17, KvmStructs.KvmMpState.SIZE),
     SREGS2(18, KvmStructs.KvmSregs2.SIZE),
@@ -27,11 +27,11 @@ enum StateSection {
     /** {@code kvm_msrs} with its entries. */
     MSRS(25),
     VCPU_EVENTS(26, KvmStructs.KvmVcpuEvents.SIZE),
-    /** The 16550. */
+    /** The 16550 serial port. */
     SERIAL(32, SerialPort.STATE_SIZE),
-    /** Events that the guest has not fetched yet. */
+    /** Power events that the guest has not read yet. */
     POWER(34, PowerController.STATE_SIZE),
-    /** A virtio device with its transport and queues, one for each. */
+    /** A virtio device with its transport and queues. Occurs once per device. */
     VIRTIO(33);
 
     private static final int ANY_SIZE = 0;
@@ -48,12 +48,12 @@ enum StateSection {
         this.size = size;
     }
 
-    /** The number in the file; never used again for something else. */
+    /** Returns the section's id in the stored format. An id must never be reused. */
     int id() {
         return id;
     }
 
-    /** Bytes it has, 0 if that varies. */
+    /** Returns the section's size in bytes, or 0 if it is variable. */
     int size() {
         return size;
     }

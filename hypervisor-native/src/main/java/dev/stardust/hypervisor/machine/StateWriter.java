@@ -40,7 +40,7 @@ final class StateWriter {
     StateWriter add(StateSection section, int instance, DirectBuffer bytes) {
         int length = bytes.capacity();
         if (!section.takes(length)) {
-            throw new IllegalArgumentException(section + " of " + length + " bytes");
+            throw new IllegalArgumentException("invalid size for state section " + section + ": " + length + " bytes");
         }
         out.putInt(position, section.id(), LE);
         out.putInt(position + 4, instance, LE);

@@ -9,24 +9,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The thread that runs one vCPU. It is parked, outside KVM_RUN and at an instruction boundary, or running; orders come
- * from other threads.
+ * The thread that runs one vCPU. The thread is either running or parked, and other threads control it through commands.
+ * A parked thread is outside KVM_RUN, with the vCPU at an instruction boundary.
  *
- * <p>No order is lost: it is set first, then {@code immediate_exit}, then the signal is sent. A thread that has not yet
- * entered KVM_RUN finds {@code immediate_exit} there, one inside is interrupted. Only this thread takes
- * {@code immediate_exit} back, under the lock that orders are given under, and only when its order is to run.
+ * <p>No command can be lost. The sender sets the command, then sets {@code immediate_exit}, then sends the signal. A
+ * thread that has not yet entered KVM_RUN sees {@code immediate_exit}, and a thread inside it is interrupted. Only the
+ * vCPU thread clears {@code immediate_exit}. It does so under the command lock, and only if the current command is to
+ * run.
  */
 final class VcpuThread {
-    /** What a vCPU's exits are given to, on its thread. */
+    /** Handles a vCPU's VM exits on the vCPU's thread. */
     interface ExitHandler {
         /**
-         * Answers the exit that {@code vcpu.exit()} tells about.
+         * Handles the exit that {@code vcpu.exit()} describes.
          *
-         * @return whether the vCPU may go on
+         * @return whether the vCPU may continue
          */
         boolean handle(KvmVcpu vcpu);
 
-        /** The vCPU cannot go on. */
+        /** Called when the vCPU has failed and cannot continue. */
         void failed(String reason);
     }
 
@@ -65,7 +66,7 @@ final class VcpuThread {
         give(Order.RUN);
     }
 
-    /** Orders the vCPU out of the guest and returns at once; from any thread. A resume that follows takes it back. */
+    /** Asks the vCPU to park and returns immediately. Thread-safe. A later resume cancels the request. */
     void askToPark() {
         lock.lock();
         try {
@@ -78,9 +79,9 @@ final class VcpuThread {
     }
 
     /**
-     * Returns when the vCPU is parked, as it was ordered to. Not from the vCPU's own thread.
+     * Waits until the vCPU is parked. Must not be called from the vCPU's own thread.
      *
-     * @throws MachineException if it does not come back within 30 s
+     * @throws MachineException if the vCPU does not park within 30 s
      */
     void awaitParked() {
         lock.lock();
@@ -105,16 +106,16 @@ final class VcpuThread {
             Thread.currentThread().interrupt();
         }
         if (!parked) {
-            throw new MachineException(thread.getName() + " did not leave the guest within 30 s");
+            throw new MachineException("vCPU thread " + thread.getName() + " did not pause within 30 s");
         }
     }
 
-    /** Orders the thread to end and returns at once. */
+    /** Asks the thread to exit and returns immediately. */
     void askToEnd() {
         give(Order.END);
     }
 
-    /** Waits for the thread, which was ordered to end. */
+    /** Waits for the thread to exit after {@link #askToEnd}. */
     void awaitEnd() {
         boolean interrupted = false;
         while (thread.isAlive()) {
@@ -158,14 +159,14 @@ final class VcpuThread {
             try {
                 runUntilParked();
             } catch (RuntimeException | Error e) {
-                LOG.error("{} cannot go on", thread.getName(), e);
+                LOG.error("vCPU thread {} failed", thread.getName(), e);
                 parkMyself();
                 handler.failed(e.getMessage());
             }
         }
     }
 
-    /** Parks; returns true to run, false to end. */
+    /** Parks until the next command. Returns true to run, or false to exit. */
     private boolean awaitRun() {
         lock.lock();
         try {
@@ -197,13 +198,13 @@ final class VcpuThread {
     }
 
     private boolean handleExit() {
-        exits.lazySet(exits.getPlain() + 1); // written by this thread alone
+        exits.lazySet(exits.getPlain() + 1); // Only this thread writes the counter.
         return handler.handle(vcpu);
     }
 
     /**
-     * Lets the kernel finish an answered PIO or MMIO exit without running the guest further; until then the registers
-     * are not those of an instruction boundary. An access of several parts exits once for each.
+     * Lets the kernel complete a handled PIO or MMIO exit without running more guest code. Until then, the registers
+     * are not at an instruction boundary. A multi-part access exits once per part.
      */
     private void completePendingIo() {
         vcpu.requestExit();
@@ -212,7 +213,10 @@ final class VcpuThread {
         }
     }
 
-    /** A PARK that a RUN followed before this thread saw it must not keep the vCPU out of the guest. */
+    /**
+     * Clears the exit request of a PARK that was replaced by RUN before this thread saw it. Otherwise the vCPU could
+     * not enter the guest.
+     */
     private void clearStaleExitRequest() {
         lock.lock();
         try {
@@ -224,7 +228,7 @@ final class VcpuThread {
         }
     }
 
-    /** The guest ended; an order that came meanwhile stands. */
+    /** Parks the vCPU after the guest has stopped, unless another command arrived in the meantime. */
     private void parkMyself() {
         lock.lock();
         try {

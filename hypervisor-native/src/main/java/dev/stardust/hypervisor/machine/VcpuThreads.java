@@ -4,11 +4,13 @@ import dev.stardust.hypervisor.kvm.KvmVcpu;
 import java.util.ArrayList;
 import java.util.List;
 
-/** All vCPUs of a machine as one: orders go to all before any is waited for. */
+/**
+ * Controls all vCPU threads of a machine together. Each command is sent to all threads before waiting for any of them.
+ */
 final class VcpuThreads {
     private final List<VcpuThread> threads = new ArrayList<>();
 
-    /** Starts a parked thread for each vCPU; if one does not start, none is left. */
+    /** Starts a parked thread for each vCPU. If one fails to start, the others are stopped. */
     VcpuThreads(String machine, List<KvmVcpu> vcpus, VcpuThread.ExitHandler handler) {
         try {
             for (int id = 0; id < vcpus.size(); id++) {
@@ -24,28 +26,28 @@ final class VcpuThreads {
         threads.forEach(VcpuThread::resume);
     }
 
-    /** Orders all out of the guest and returns at once; also from a vCPU's own thread. */
+    /** Asks all vCPUs to park and returns immediately. May be called from a vCPU's thread. */
     void askToPark() {
         threads.forEach(VcpuThread::askToPark);
     }
 
     /**
-     * Takes all out of the guest and returns when they are parked. Not from a vCPU's thread.
+     * Parks all vCPUs and waits for them. Must not be called from a vCPU's thread.
      *
-     * @throws MachineException if one does not come back within 30 s
+     * @throws MachineException if a vCPU does not park within 30 s
      */
     void park() {
         askToPark();
         threads.forEach(VcpuThread::awaitParked);
     }
 
-    /** Ends all threads and waits for them. */
+    /** Stops all threads and waits for them to exit. */
     void end() {
         threads.forEach(VcpuThread::askToEnd);
         threads.forEach(VcpuThread::awaitEnd);
     }
 
-    /** Exits to user space so far, of all together. */
+    /** Returns the total number of VM exits to user space. */
     long exits() {
         return threads.stream().mapToLong(VcpuThread::exits).sum();
     }

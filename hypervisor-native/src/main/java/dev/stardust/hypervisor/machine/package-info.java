@@ -1,2 +1,5 @@
-/** A machine of our own hypervisor: memory, processors and devices put together. */
+/**
+ * The virtual machine of Stardust's own KVM hypervisor. This package assembles memory, vCPUs and devices, controls
+ * their lifecycle, and saves and restores their state.
+ */
 package dev.stardust.hypervisor.machine;

@@ -1,11 +1,11 @@
 package dev.stardust.hypervisor.memory;
 
-/** Maps parts of a guest's RAM as they come. */
+/** A lazy loader for guest RAM, which maps parts of the memory as their data becomes available. */
 public interface Arrival extends AutoCloseable {
-    /** Whether it maps no more. */
+    /** Returns whether loading is complete, so that no more parts will be mapped. */
     boolean isWhole();
 
-    /** Returns when it maps no more, whole or not. */
+    /** Stops loading, complete or not. No part is mapped after this returns. */
     @Override
     void close();
 }

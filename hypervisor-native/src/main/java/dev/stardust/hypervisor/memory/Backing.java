@@ -1,15 +1,18 @@
 package dev.stardust.hypervisor.memory;
 
-/** What a guest's RAM is made of. Offsets are guest-physical addresses, all of whole pages inside RAM. */
+/**
+ * The host storage behind a guest's RAM: a memory file, or a copy-on-write mapping of a base. All ranges are
+ * page-aligned byte offsets within RAM.
+ */
 interface Backing extends AutoCloseable {
     /**
-     * Gives pages back to the host; they read as zeros from then on, until they are written again.
+     * Returns pages to the host. They read as zeros until they are written again.
      *
-     * @return whether it did; if not, nothing has changed
+     * @return whether the pages were freed; if false, nothing has changed
      */
     boolean discard(long at, long length);
 
-    /** Gives pages back to the host in any case. They read as zeros or as in the base from then on. */
+    /** Returns pages to the host unconditionally. Afterwards they read as zeros or as the base's content. */
     default void release(long at, long length) {
         var unused = discard(at, length);
     }
@@ -17,7 +20,7 @@ interface Backing extends AutoCloseable {
     /** See {@link GuestMemory#addTouched}. */
     void addTouched(DirtyBitmap into);
 
-    /** A path by which other processes of this user open the memory, or null if there is none. */
+    /** Returns a path through which other processes of this user can open the memory, or null. */
     default String path() {
         return null;
     }
@@ -27,7 +30,7 @@ interface Backing extends AutoCloseable {
         return -1;
     }
 
-    /** Frees what is there beside the mapping. */
+    /** Releases all resources except the mapping. */
     @Override
     void close();
 }

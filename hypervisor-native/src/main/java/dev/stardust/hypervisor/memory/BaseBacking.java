@@ -3,18 +3,22 @@ package dev.stardust.hypervisor.memory;
 import dev.stardust.hypervisor.libc.MappedMemory;
 
 /**
- * RAM that started as a base, mapped privately. Dropping a page of such a mapping would show the base's content again,
- * so anonymous memory takes the place of what is given back, and stays there: giving it back once more only drops it.
+ * Guest RAM that is a private, copy-on-write mapping of a base's memory file. Dropping a page of such a mapping would
+ * expose the base's content again. To make discarded pages read as zeros, this class maps anonymous memory over them.
+ * That memory stays mapped, so a later discard only needs to drop it.
  *
- * <p>Each place apart from the others costs two mappings, of which a process may have 65,530
- * ({@code vm.max_map_count}): their number is bounded, and a small range is not worth one. What adjoins an earlier place
- * is joined to it by the kernel and costs none, however small.
+ * <p>Each isolated range costs two mappings, and a process may have 65,530 ({@code vm.max_map_count}). The number of
+ * isolated ranges is therefore limited, and small ones are not discarded. A range next to an earlier one costs no
+ * mapping, because the kernel merges them.
  */
 final class BaseBacking implements Backing {
-    /** A range apart from others is given back from this many pages on. */
+    /** The minimum size, in pages, of an isolated range that is discarded. */
     static final int MIN_PAGES_APART = 16;
 
-    /** Most places apart that are made in the life of one RAM: 50 machines of a process stay below half its mappings. */
+    /**
+     * The maximum number of isolated ranges over the RAM's lifetime. With it, 50 machines use less than half of a
+     * process's mappings.
+     */
     static final int MAX_PLACES = 256;
 
     private final MappedMemory mapping;
@@ -22,17 +26,17 @@ final class BaseBacking implements Backing {
     private final long sizeBytes;
     private final DirtyBitmap begun;
 
-    /** Pages that are anonymous memory now. */
+    /** The pages that were replaced by anonymous memory. */
     private final DirtyBitmap replaced;
 
-    /** Never counted down: what grew together may still be two mappings. */
+    /** Never decremented, because ranges that have grown together may still be separate mappings. */
     private int places;
 
     /**
-     * Makes one.
+     * Creates the backing for an existing mapping.
      *
-     * @param ramAt where RAM begins in the mapping, in bytes
-     * @param begun pages of the file that count as touched
+     * @param ramAt the byte offset of RAM in the mapping
+     * @param begun the pages of the file that count as touched
      */
     BaseBacking(MappedMemory mapping, long ramAt, long sizeBytes, DirtyBitmap begun) {
         this.begun = begun;
@@ -72,7 +76,7 @@ final class BaseBacking implements Backing {
         return next >= 0 && next <= first + count;
     }
 
-    /** A page that was replaced and not touched since is in no page table, and yet is not as in the base. */
+    /** Includes replaced pages. They differ from the base, but are in no page table until they are accessed. */
     @Override
     public void addTouched(DirtyBitmap into) {
         TouchedPages.ofPrivateMapping(mapping.address() + ramAt, sizeBytes, into);
@@ -82,6 +86,6 @@ final class BaseBacking implements Backing {
 
     @Override
     public void close() {
-        // The mapping is all there is.
+        // There is nothing to release except the mapping.
     }
 }

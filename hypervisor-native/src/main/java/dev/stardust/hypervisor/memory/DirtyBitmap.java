@@ -5,11 +5,12 @@ import java.lang.invoke.VarHandle;
 import org.agrona.UnsafeApi;
 
 /**
- * One bit for each 4 KiB page. Any thread may set bits while another drains them. A writer sets the bit after it wrote
- * the page: a drain that misses the bit is followed by one that sees it, and a drain that takes it sees the bytes.
+ * A dirty page bitmap with one bit per 4 KiB page. Any thread may set bits while another drains them. A writer must set
+ * the bit after writing the page. Then a drain that takes the bit sees the data, and a bit that one drain misses is
+ * seen by the next.
  */
 public final class DirtyBitmap {
-    /** Bytes of a page. */
+    /** The page size in bytes. */
     public static final int PAGE_SIZE = 4096;
 
     /** log2 of {@link #PAGE_SIZE}. */
@@ -20,23 +21,23 @@ public final class DirtyBitmap {
     private final long pages;
     private final long[] words;
 
-    /** What {@link #forEachRun} calls. */
+    /** Receives the ranges of consecutive dirty pages from {@link #forEachRun}. */
     @FunctionalInterface
     public interface RunConsumer {
-        /** Takes a run of set pages, as long as it goes. */
+        /** Receives one maximal range of set pages. */
         void accept(long firstPage, long pageCount);
     }
 
-    /** Makes one with no bit set. */
+    /** Creates an empty bitmap. */
     public DirtyBitmap(long pages) {
         if (pages <= 0 || pages > (long) Integer.MAX_VALUE * Long.SIZE / 2) {
-            throw new IllegalArgumentException("cannot keep " + pages + " pages");
+            throw new IllegalArgumentException("invalid size for a dirty bitmap: " + pages + " pages");
         }
         this.pages = pages;
         words = new long[(int) ((pages + Long.SIZE - 1) / Long.SIZE)];
     }
 
-    /** One with no bit set for RAM of that many bytes. */
+    /** Creates an empty bitmap for RAM of the given size. */
     public static DirtyBitmap forBytes(long sizeBytes) {
         return new DirtyBitmap((sizeBytes + PAGE_SIZE - 1) >>> PAGE_SHIFT);
     }
@@ -79,7 +80,7 @@ public final class DirtyBitmap {
         or(lastWord, tailMask);
     }
 
-    /** Sets the bits of the pages that {@code length} bytes from {@code address} on touch, none for a length of 0. */
+    /** Sets the bits of all pages that overlap a byte range. Does nothing if the length is 0. */
     public void setBytes(long address, long length) {
         if (length > 0) {
             long first = address >>> PAGE_SHIFT;
@@ -120,7 +121,7 @@ public final class DirtyBitmap {
         return sum;
     }
 
-    /** Sets in another bitmap of the same size what is set here. */
+    /** Copies the set bits into another bitmap of the same size. */
     public void orInto(DirtyBitmap other) {
         checkSameSize(other);
         for (int i = 0; i < words.length; i++) {
@@ -128,7 +129,10 @@ public final class DirtyBitmap {
         }
     }
 
-    /** Moves all bits into another bitmap of the same size; a bit set meanwhile is either moved or stays. */
+    /**
+     * Moves all bits into another bitmap of the same size. A bit that is set concurrently is either moved or stays set
+     * here.
+     */
     public void drainInto(DirtyBitmap other) {
         checkSameSize(other);
         for (int i = 0; i < words.length; i++) {
@@ -139,9 +143,10 @@ public final class DirtyBitmap {
     }
 
     /**
-     * Sets what is set in native memory, in the layout of {@code KVM_GET_DIRTY_LOG}: little-endian, lowest page first.
+     * Merges in a bitmap from native memory, in the layout of {@code KVM_GET_DIRTY_LOG}: little-endian, lowest page
+     * first.
      *
-     * @param address {@link #sizeBytes()} readable bytes
+     * @param address the start of {@link #sizeBytes()} readable bytes
      */
     public void orFrom(long address) {
         for (int i = 0; i < words.length; i++) {
@@ -149,18 +154,18 @@ public final class DirtyBitmap {
         }
     }
 
-    /** The first set page from {@code from} on, -1 if there is none. */
+    /** Returns the first set page at or after {@code from}, or -1. */
     public long nextSet(long from) {
         return next(from, 0);
     }
 
-    /** The first page from {@code from} on that is not set, {@link #pages()} if there is none. */
+    /** Returns the first clear page at or after {@code from}, or {@link #pages()} if there is none. */
     public long nextClear(long from) {
         long found = next(from, -1L);
         return found < 0 ? pages : found;
     }
 
-    /** Calls for each run of set pages, lowest first. */
+    /** Calls the consumer for each range of consecutive set pages, in ascending order. */
     public void forEachRun(RunConsumer consumer) {
         long start = nextSet(0);
         while (start >= 0) {
@@ -192,7 +197,10 @@ public final class DirtyBitmap {
         return (long) WORDS.getAcquire(words, i);
     }
 
-    /** Always the full read-modify-write: a look first whether the bit is set could pass the writes to the page. */
+    /**
+     * Always uses an atomic read-modify-write. A prior check of the bit could be reordered before the writes to the
+     * page.
+     */
     private void or(int i, long bits) {
         if (bits != 0) {
             WORDS.getAndBitwiseOr(words, i, bits);
@@ -206,13 +214,13 @@ public final class DirtyBitmap {
 
     private void checkRange(long first, long count) {
         if (first < 0 || count < 0 || count > pages - first) {
-            throw new IndexOutOfBoundsException(count + " pages at " + first + " are not inside " + pages);
+            throw new IndexOutOfBoundsException("the range of " + count + " pages at page " + first + " is outside a bitmap of " + pages + " pages");
         }
     }
 
     private void checkSameSize(DirtyBitmap other) {
         if (other.pages != pages) {
-            throw new IllegalArgumentException("bitmaps of " + pages + " and " + other.pages + " pages");
+            throw new IllegalArgumentException("cannot combine bitmaps of different sizes: " + pages + " and " + other.pages + " pages");
         }
     }
 }

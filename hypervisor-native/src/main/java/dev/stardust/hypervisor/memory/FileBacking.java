@@ -2,9 +2,9 @@ package dev.stardust.hypervisor.memory;
 
 import dev.stardust.hypervisor.libc.Libc;
 
-/** RAM in a memory file of its own. A page given back becomes a hole in it. */
+/** Guest RAM that is stored in its own memory file (memfd). Discarding a page punches a hole in the file. */
 final class FileBacking implements Backing {
-    /** Of fallocate(2), from {@code linux/falloc.h}. */
+    /** Flags of fallocate(2), from {@code linux/falloc.h}. */
     private static final int KEEP_SIZE = 1;
 
     private static final int PUNCH_HOLE = 2;
@@ -14,9 +14,10 @@ final class FileBacking implements Backing {
     private final DirtyBitmap begun;
 
     /**
-     * Takes over the descriptor.
+     * Takes ownership of the descriptor.
      *
-     * @param begun pages that RAM starts with: one of them that is given back is a hole, and yet not as it was
+     * @param begun the pages with initial content. They always count as touched, because discarding one changes its
+     *     content but leaves a hole
      */
     FileBacking(int fd, long sizeBytes, DirtyBitmap begun) {
         this.fd = fd;
@@ -28,7 +29,7 @@ final class FileBacking implements Backing {
     public boolean discard(long at, long length) {
         Libc.check(
                 Libc.C.fallocate(fd, PUNCH_HOLE | KEEP_SIZE, at, length),
-                "giving back " + length + " bytes of a guest's memory");
+                "freeing " + length + " bytes of guest memory");
         return true;
     }
 

@@ -11,8 +11,8 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * Pages that another process of this user, which this one may look into, has written in its private mapping of a file. Copies by
- * {@code process_vm_readv(2)} and its twin.
+ * Finds and copies the pages that another process has modified in its private mapping of a file. This process needs
+ * ptrace access to that process, because it uses {@code process_vm_readv(2)} and {@code process_vm_writev(2)}.
  */
 public final class ForeignPages {
     private static final int SYS_PROCESS_VM_READV = 310;
@@ -32,11 +32,10 @@ public final class ForeignPages {
     }
 
     /**
-     * Finds the mapping.
+     * Finds the mapping of a file in another process.
      *
-     * @param pid the process
-     * @param file what it has mapped in one row, its start at least
-     * @throws IOException if it has not
+     * @param file the file, mapped contiguously from offset 0
+     * @throws IOException if the process has not mapped the file
      */
     public static ForeignPages of(long pid, Path file, long sizeBytes) throws IOException {
         List<String> maps = Files.readAllLines(Path.of("/proc/" + pid + "/maps"), StandardCharsets.ISO_8859_1);
@@ -54,17 +53,17 @@ public final class ForeignPages {
         throw new IOException("process " + pid + " has not mapped " + file);
     }
 
-    /** Adds the pages that are the process's own. */
+    /** Adds the pages of which the process has a private copy. */
     public void addTouched(DirtyBitmap into) {
         TouchedPages.ofPrivateMapping(Long.toString(pid), address, sizeBytes, into);
     }
 
-    /** Copies pages to the same places of memory that starts at {@code to}. */
+    /** Copies pages from the other process to the same offsets in the local memory that starts at {@code to}. */
     public void copy(DirtyBitmap pages, long to) {
         pages.forEachRun((first, count) -> move(SYS_PROCESS_VM_READV, first, count, to));
     }
 
-    /** Gives it pages from the same places of memory that starts at {@code from}. */
+    /** Copies pages to the other process from the same offsets in the local memory that starts at {@code from}. */
     public void write(long firstPage, long count, long from) {
         move(SYS_PROCESS_VM_WRITEV, firstPage, count, from);
     }
@@ -78,7 +77,7 @@ public final class ForeignPages {
             long at = Libc.address(vectors);
             long moved = Libc.C.syscall(call, pid, at, 1, at + IOVEC_BYTES, 1, 0);
             if (moved <= 0) {
-                throw new NativeException("copying " + bytes + " bytes of process " + pid, Libc.errno());
+                throw new NativeException("copying " + bytes + " bytes of memory from or to process " + pid, Libc.errno());
             }
             done += moved;
         }

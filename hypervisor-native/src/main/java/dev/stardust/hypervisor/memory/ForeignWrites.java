@@ -7,8 +7,9 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * Which pages another process writes, told by the kernel: they are protected by a userfaultfd of that process, under which a write only
- * takes the protection off and nobody waits. Linux 6.7; see PAGEMAP_SCAN(2const). For one thread.
+ * Tracks the pages that another process writes. It write-protects them through that process's userfaultfd in
+ * asynchronous mode, where a write only clears the protection and does not block. Requires Linux 6.7; see
+ * PAGEMAP_SCAN(2const). Not thread-safe.
  */
 public final class ForeignWrites implements AutoCloseable {
     private static final long UFFDIO_REGISTER = 0xC020_AA00L;
@@ -43,11 +44,13 @@ public final class ForeignWrites implements AutoCloseable {
             ByteBuffer.allocateDirect(REGIONS * REGION_BYTES).order(ByteOrder.LITTLE_ENDIAN);
 
     /**
-     * Begins to note writes. The first collection of a private mapping has all pages that are the process's own.
+     * Starts tracking writes. For a private mapping, the first collection includes all pages of which the process has a
+     * private copy.
      *
-     * @param faults its userfaultfd, with UFFD_FEATURE_WP_ASYNC; stays the caller's
-     * @param shared whether the mapping at that address is a shared one
-     * @throws NativeException if the kernel will not, as when the mapping belongs to another userfaultfd
+     * @param faults the process's userfaultfd, with UFFD_FEATURE_WP_ASYNC; the caller keeps ownership
+     * @param shared whether the mapping at that address is shared
+     * @throws NativeException if the kernel refuses, for example because the mapping is registered with another
+     *     userfaultfd
      */
     public ForeignWrites(long pid, int faults, long address, long sizeBytes, boolean shared) {
         this.faults = faults;
@@ -56,12 +59,12 @@ public final class ForeignWrites implements AutoCloseable {
         this.shared = shared;
         pageMap = Libc.open("/proc/" + pid + "/pagemap", OpenFlags.READ_ONLY);
         try {
-            Libc.check(ask(faults, UFFDIO_REGISTER, address, sizeBytes, REGISTER_MODE_WP), "watching for writes");
+            Libc.check(ask(faults, UFFDIO_REGISTER, address, sizeBytes, REGISTER_MODE_WP), "registering guest memory for dirty page tracking");
             registered = true;
             if (shared) {
-                // Also pages that are not mapped, as one may cease to be after it was written.
+                // Protect unmapped pages too, because a page can be unmapped after it was written.
                 Libc.check(
-                        ask(faults, UFFDIO_WRITEPROTECT, address, sizeBytes, WRITEPROTECT_MODE_WP), "protecting pages");
+                        ask(faults, UFFDIO_WRITEPROTECT, address, sizeBytes, WRITEPROTECT_MODE_WP), "write-protecting guest memory");
             }
         } catch (NativeException e) {
             close();
@@ -69,12 +72,14 @@ public final class ForeignWrites implements AutoCloseable {
         }
     }
 
-    /** The ioctls that it makes. */
+    /** Returns the ioctl numbers that this class uses. */
     public static long[] ioctls() {
         return new long[] {UFFDIO_REGISTER, UFFDIO_UNREGISTER, UFFDIO_WRITEPROTECT, PAGEMAP_SCAN};
     }
 
-    /** Adds the pages that were written since the last call; one that is written meanwhile is in this collection or the next. */
+    /**
+     * Adds the pages that were written since the last call. A concurrent write is reported by this call or the next.
+     */
     public void collect(DirtyBitmap into) {
         long end = address + sizeBytes;
         long inverted = shared ? 0 : OF_FILE;
@@ -96,7 +101,7 @@ public final class ForeignWrites implements AutoCloseable {
                             WRITTEN | inverted,
                             anyOf,
                             WRITTEN),
-                    "asking for written pages");
+                    "scanning for dirty pages");
             for (int i = 0; i < found; i++) {
                 long first = regions.getLong(i * REGION_BYTES);
                 into.setBytes(first - address, regions.getLong(i * REGION_BYTES + Long.BYTES) - first);
@@ -109,10 +114,10 @@ public final class ForeignWrites implements AutoCloseable {
         return Libc.C.ioctl(fd, request, Libc.address(argument));
     }
 
-    /** Lets it write at full speed again, if it lives. */
+    /** Stops tracking, so that the process can write at full speed again. */
     @Override
     public void close() {
-        // Some kernels would else take the mapping from the userfaultfd that it belongs to.
+        // Without this check, some kernels would unregister the mapping from another userfaultfd that owns it.
         if (registered) {
             var unused = ask(faults, UFFDIO_UNREGISTER, address, sizeBytes);
         }

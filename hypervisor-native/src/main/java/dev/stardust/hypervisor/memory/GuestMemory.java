@@ -13,19 +13,20 @@ import org.agrona.UnsafeApi;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * A guest's RAM: pages in a row, in one mapping between two guards that nothing may touch, and the regions of guest-physical
- * addresses where the guest sees them, one after the other. Whoever copies, compares or stores RAM takes the row and knows
- * a page by its number there; whoever works for the guest takes guest-physical addresses.
+ * A guest's RAM. The host sees it as one contiguous mapping between two inaccessible guard areas. The guest sees it as
+ * one or more regions of guest-physical addresses. Code that copies, compares or stores RAM uses page numbers in the
+ * host mapping. Device emulation uses guest-physical addresses.
  *
- * <p>Every access by such an address is checked: outside RAM it throws {@link GuestFaultException} and touches nothing.
- * Every write through this class marks its pages in {@link #deviceDirty()}, since the kernel's dirty log does not see what
- * this process writes. Values are little-endian. Whoever closes it has stopped all users first.
+ * <p>Every access by guest-physical address is bounds-checked. An access outside RAM throws {@link GuestFaultException}
+ * and has no effect. Every write through this class marks its pages in {@link #deviceDirty()}, because the kernel's
+ * dirty log does not see this process's writes. Values are little-endian. All users must be stopped before the memory
+ * is closed.
  */
 public final class GuestMemory implements AutoCloseable {
-    /** Bytes before and after RAM that fault when touched. */
+    /** The size of the inaccessible guard areas before and after RAM. */
     public static final int GUARD_BYTES = 64 << 10;
 
-    /** What the kernel calls the file that RAM is in. */
+    /** The name of the memory file (memfd) that holds RAM. */
     static final String FILE_NAME = "stardust-guest";
 
     /** {@code whence} of lseek(2). */
@@ -36,7 +37,7 @@ public final class GuestMemory implements AutoCloseable {
     private final DirtyBitmap deviceDirty;
     private volatile Backing backing;
 
-    /** Replaced as a whole when it changes; none once closed. */
+    /** Empty after close. The array is replaced, never modified. */
     private volatile MemoryRegion[] regions;
 
     private volatile Arrival arrival;
@@ -49,12 +50,12 @@ public final class GuestMemory implements AutoCloseable {
         deviceDirty = DirtyBitmap.forBytes(layout.sizeBytes());
     }
 
-    /** Zeroed RAM of its own where a machine of ours has it. */
+    /** Creates zeroed RAM with the layout of Stardust's own hypervisor. */
     public static GuestMemory create(long sizeBytes) {
         return create(MemoryLayout.of(sizeBytes));
     }
 
-    /** Zeroed RAM of its own. */
+    /** Creates zeroed RAM in a new memory file. */
     public static GuestMemory create(MemoryLayout layout) {
         return create(layout, DirtyBitmap.forBytes(layout.sizeBytes()));
     }
@@ -71,10 +72,10 @@ public final class GuestMemory implements AutoCloseable {
     }
 
     /**
-     * RAM that starts as a file and keeps what is written to itself.
+     * Creates RAM as a copy-on-write mapping of a file.
      *
-     * @param base a file of exactly as many bytes, which must not change afterwards
-     * @throws IOException if it cannot be read or has another size
+     * @param base a file of exactly the RAM's size, which must not change afterwards
+     * @throws IOException if the file cannot be read or has a different size
      */
     public static GuestMemory fromBase(Path base, MemoryLayout layout) throws IOException {
         long sizeBytes = layout.sizeBytes();
@@ -94,9 +95,9 @@ public final class GuestMemory implements AutoCloseable {
     }
 
     /**
-     * RAM of its own that starts as a copy of a file.
+     * Creates RAM in a new memory file and copies {@code file} into it.
      *
-     * @throws IOException if it cannot be read or has not exactly as many bytes
+     * @throws IOException if the file cannot be read or has a different size
      */
     public static GuestMemory copyOf(Path file, MemoryLayout layout) throws IOException {
         try (GuestMemory from = fromBase(file, layout)) {
@@ -133,18 +134,18 @@ public final class GuestMemory implements AutoCloseable {
     }
 
     /**
-     * RAM of its own that nobody has used or shares becomes what a file has, without a copy, and keeps what is written to itself. For
-     * {@link #addTouched} it still started as zeros.
+     * Replaces the content of this RAM with a copy-on-write mapping of a file, without copying. The RAM must be unused,
+     * unshared and not based on another file. {@link #addTouched} still treats its initial content as zeros.
      *
-     * @param fd stays the caller's; the file must not change afterwards
-     * @throws IllegalArgumentException if it has another size
+     * @param fd the file, which must not change afterwards; the caller keeps ownership
+     * @throws IllegalArgumentException if the file has a different size
      */
     public void beginAs(int fd) {
         long sizeBytes = sizeBytes();
-        long found = Libc.check(Libc.C.lseek(fd, 0, SEEK_END), "finding the size of a guest's memory");
+        long found = Libc.check(Libc.C.lseek(fd, 0, SEEK_END), "reading the size of the guest's memory file");
         if (found != sizeBytes || backing.file() < 0) {
             throw new IllegalArgumentException(
-                    "RAM of " + sizeBytes + " bytes, or a clone's, cannot begin as a file of " + found);
+                    "cannot map a file of " + found + " bytes as guest RAM of " + sizeBytes + " bytes: the sizes must match, and the VM must not be a clone");
         }
         DirtyBitmap data = DirtyBitmap.forBytes(sizeBytes);
         TouchedPages.ofFile(fd, sizeBytes, data);
@@ -154,7 +155,7 @@ public final class GuestMemory implements AutoCloseable {
         before.close();
     }
 
-    /** Its base is not all there yet; that is closed with this. */
+    /** Sets the lazy loader that is still loading this RAM's base. The loader is closed with the RAM. */
     public void arrivesBy(Arrival bringer) {
         arrival = bringer;
     }
@@ -168,27 +169,33 @@ public final class GuestMemory implements AutoCloseable {
         return sum;
     }
 
-    /** Where the row of pages begins in this process. */
+    /** Returns the start address of the contiguous mapping in this process. */
     public long address() {
         return address;
     }
 
-    /** Where the guest sees them, in the order of the row and of guest-physical addresses. */
+    /** Returns the guest-physical regions in ascending order, which is also their order in the host mapping. */
     public List<MemoryRegion> regions() {
         return List.of(regions);
     }
 
-    /** Bytes from guest-physical address 0 on without a gap: a guest finds there what it starts with. */
+    /** Returns the size of the contiguous RAM at guest-physical address 0, where boot data is loaded. */
     public long lowBytes() {
         return regions[0].sizeBytes();
     }
 
-    /** A path by which another process of this user shares it while this one lives, or null if it cannot be shared. */
+    /**
+     * Returns a path through which another process of this user can map the RAM while this process lives, or null if
+     * the RAM cannot be shared.
+     */
     public String path() {
         return backing.path();
     }
 
-    /** The file that it is in from its start on, as a descriptor that stays this object's, or -1 if it is in none that can be shared. */
+    /**
+     * Returns the descriptor of the file that holds the RAM from offset 0, or -1 if the RAM cannot be shared. This
+     * object keeps ownership.
+     */
     public int file() {
         return backing.file();
     }
@@ -199,19 +206,19 @@ public final class GuestMemory implements AutoCloseable {
     }
 
     /**
-     * Adds every page that may hold something else than RAM started with, zeros or the base, and touches none. A page
-     * that is written meanwhile may be missing: have the writes logged before.
+     * Adds every page that may differ from the RAM's initial content (zeros or the base), without accessing any page. A
+     * concurrently written page may be missed, so start dirty page tracking first.
      */
     public void addTouched(DirtyBitmap into) {
         backing.addTouched(into);
     }
 
     /**
-     * Gives the memory of the whole pages in a range back to the host, because the guest does not need their content.
-     * They read as zeros afterwards, until they are written again, and are marked dirty; where giving back would cost
-     * more than it gives, nothing changes. Who goes on using the pages only brings the memory back.
+     * Returns the whole pages in a range to the host, because the guest no longer needs their content. The pages are
+     * marked dirty and read as zeros until they are written again. If freeing them would cost more than it saves,
+     * nothing changes. Accessing the pages later is safe and allocates them again.
      *
-     * @return bytes given back, or 0
+     * @return the number of bytes freed, or 0
      * @throws GuestFaultException if the range is not in RAM
      */
     public long discard(long guestAddress, long length) {
@@ -234,7 +241,8 @@ public final class GuestMemory implements AutoCloseable {
         long pageMask = -DirtyBitmap.PAGE_SIZE;
         long from = (at + DirtyBitmap.PAGE_SIZE - 1) & pageMask;
         long bytes = ((at + length) & pageMask) - from;
-        // What arrives later would replace what the guest has written there since.
+        // While RAM is still loading lazily, a part mapped later would overwrite what the guest has written there
+        // since.
         if (bytes <= 0 || (arrival != null && !arrival.isWhole())) {
             return 0;
         }
@@ -247,7 +255,10 @@ public final class GuestMemory implements AutoCloseable {
         return bytes;
     }
 
-    /** Whether a range, whatever its values, lies in one region; an empty one may lie at its end. */
+    /**
+     * Returns whether a range lies within one region. Safe for any argument values. An empty range may lie at a
+     * region's end.
+     */
     public boolean contains(long guestAddress, long length) {
         for (MemoryRegion region : regions) {
             if (region.contains(guestAddress, length)) {
@@ -258,7 +269,8 @@ public final class GuestMemory implements AutoCloseable {
     }
 
     /**
-     * The native address of a range, for handing it to a native call. Who writes there calls {@link #markDirty} after.
+     * Translates a guest range to a native address for use in a native call. A caller that writes to it must call
+     * {@link #markDirty} afterwards.
      *
      * @throws GuestFaultException if the range is not in RAM
      */
@@ -271,7 +283,9 @@ public final class GuestMemory implements AutoCloseable {
         throw new GuestFaultException(guestAddress, length, sizeBytes());
     }
 
-    /** Notes that a range was written; called after the write, so that whoever takes the note sees the bytes. */
+    /**
+     * Marks a range as dirty. Call this after the write, so that the thread that collects the dirty bit sees the data.
+     */
     public void markDirty(long guestAddress, long length) {
         deviceDirty.setBytes(checkedAddress(guestAddress, length) - address, length);
     }
@@ -288,12 +302,12 @@ public final class GuestMemory implements AutoCloseable {
         return UnsafeApi.getInt(checkedAddress(guestAddress, Integer.BYTES)) & 0xffff_ffffL;
     }
 
-    /** All 64 bits, to be taken as unsigned. */
+    /** Reads 64 bits. Treat the result as unsigned. */
     public long getU64(long guestAddress) {
         return UnsafeApi.getLong(checkedAddress(guestAddress, Long.BYTES));
     }
 
-    /** Reads 16 bits; later reads are not done before it. The address must be even. */
+    /** Reads 16 bits with acquire semantics. The address must be even. */
     public int getU16Acquire(long guestAddress) {
         return UnsafeApi.getShortAcquire(null, checkedAddress(guestAddress, Short.BYTES)) & 0xffff;
     }
@@ -318,7 +332,7 @@ public final class GuestMemory implements AutoCloseable {
         markDirty(guestAddress, Long.BYTES);
     }
 
-    /** Writes 16 bits; earlier writes are seen before it. The address must be even. */
+    /** Writes 16 bits with release semantics. The address must be even. */
     public void putU16Release(long guestAddress, int value) {
         UnsafeApi.putShortRelease(null, checkedAddress(guestAddress, Short.BYTES), (short) value);
         markDirty(guestAddress, Short.BYTES);
@@ -360,7 +374,10 @@ public final class GuestMemory implements AutoCloseable {
         backing.close();
     }
 
-    /** RAM that started as a base shows that again, and takes no memory; other RAM stays as it is. */
+    /**
+     * Drops all private changes of RAM that is mapped from a base, which frees their host memory. Other RAM is
+     * unchanged.
+     */
     public void revert() {
         if (backing instanceof BaseBacking) {
             mapping.drop(GUARD_BYTES, sizeBytes());

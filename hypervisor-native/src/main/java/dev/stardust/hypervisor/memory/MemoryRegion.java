@@ -1,28 +1,28 @@
 package dev.stardust.hypervisor.memory;
 
 /**
- * Guest-physical addresses with memory behind them, as a slot of KVM has them.
+ * A range of guest-physical addresses that is backed by host memory. It corresponds to one KVM memory slot.
  *
- * @param guestAddress the first of them
- * @param address where the first byte is in this process
+ * @param guestAddress the first guest-physical address
+ * @param address the address of the first byte in this process
  */
 public record MemoryRegion(Kind kind, long guestAddress, long sizeBytes, long address) {
-    /** What the guest may do there. */
+    /** The guest's access rights to a memory region. */
     public enum Kind {
         /** Read and write. */
         RAM,
-        /** Read only: a write is an exit, as to a device. */
+        /** Read-only. A write causes an MMIO exit. */
         ROM
     }
 
-    /** The address after the last. */
+    /** Returns the exclusive end address. */
     public long end() {
         return guestAddress + sizeBytes;
     }
 
-    /** Whether a range, whatever its values, lies in it. */
+    /** Returns whether a range lies within this region. Safe for any argument values. */
     boolean contains(long from, long length) {
-        // Where the subtraction overflows the offset is beyond any size.
+        // If the subtraction overflows, the offset exceeds any valid size.
         long offset = from - guestAddress;
         return offset >= 0 && length >= 0 && length <= sizeBytes - offset;
     }

@@ -5,7 +5,7 @@ package dev.stardust.hypervisor.memory;
  */
 @FunctionalInterface
 public interface PageHasher {
-    /** Bytes of a hash. */
+    /** The size of a hash in bytes. */
     int HASH_BYTES = 32;
 
     /** Writes {@code pages} hashes of 32 bytes each, one after the other, to {@code hashes}. */

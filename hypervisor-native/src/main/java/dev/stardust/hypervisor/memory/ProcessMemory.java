@@ -7,41 +7,42 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * What a process takes of this host's memory, by proc(5). A page that several processes have is divided among them (PSS), so
- * that sums over processes are true. The kernel looks at every page for it: some ms for each GiB.
+ * The host memory usage of a process, read from proc(5). Shared pages are divided among the processes that map them
+ * (proportional set size, PSS), so values can be summed over processes. The kernel scans every page for this, which
+ * takes a few milliseconds per GiB.
  *
- * @param guestBytes RAM of guests, whichever of them it is
- * @param otherBytes all else
+ * @param guestBytes memory used for the RAM of any guest
+ * @param otherBytes all other memory
  */
 public record ProcessMemory(long guestBytes, long otherBytes) {
-    /** None at all. */
+    /** Zero usage. */
     public static final ProcessMemory NONE = new ProcessMemory(0, 0);
 
-    /** How the kernel names what {@link GuestMemory#create} makes. */
+    /** The mapping name of RAM from {@link GuestMemory#create}. */
     private static final String GUEST = "/memfd:" + GuestMemory.FILE_NAME;
 
-    /** How files end that guests' RAM starts as. */
+    /** The suffix of the memory files of bases. */
     private static final String BASE = ".mem";
 
     private static final String SHARE = "Pss:";
 
-    /** More than any process of ours has; a guest that took its QEMU over could make many. */
+    /** More than a legitimate process has. The limit protects against a compromised QEMU that creates many mappings. */
     private static final int MAX_MAPPINGS = 20_000;
 
-    /** Begin and name of each mapping, and its share. */
+    /** Receives the start address, name and proportional set size of each memory mapping. */
     @FunctionalInterface
     private interface Visitor {
         void visit(long begin, String name, long bytes);
     }
 
-    /** Of a process that this one may look into. */
+    /** Measures a process. This process needs permission to inspect it. */
     public static ProcessMemory of(long pid) throws IOException {
         long[] bytes = new long[2];
         visit(Long.toString(pid), (begin, name, share) -> bytes[isGuest(name) ? 0 : 1] += share);
         return new ProcessMemory(bytes[0], bytes[1]);
     }
 
-    /** Nothing of a process that has ended, or lets nobody look into it, as passt does. */
+    /** Measures a process, or returns {@link #NONE} if it has exited or forbids inspection, as passt does. */
     public static ProcessMemory orNone(long pid) {
         try {
             return of(pid);
@@ -50,7 +51,7 @@ public record ProcessMemory(long guestBytes, long otherBytes) {
         }
     }
 
-    /** What one guest's RAM takes in this process. */
+    /** Returns the bytes of host memory that one guest's RAM uses in this process. */
     public static long here(GuestMemory guest) throws IOException {
         long[] bytes = new long[1];
         long end = guest.address() + guest.sizeBytes();
@@ -69,7 +70,10 @@ public record ProcessMemory(long guestBytes, long otherBytes) {
                 || name.endsWith(BASE + " (deleted)");
     }
 
-    /** A mapping's line is {@code begin-end rights offset device inode name}; lines about it follow, {@code Pss: 4 kB} among them. */
+    /**
+     * Parses smaps. Each mapping has a line {@code begin-end rights offset device inode name}, followed by detail lines
+     * such as {@code Pss: 4 kB}.
+     */
     private static void visit(String process, Visitor visitor) throws IOException {
         // Names may hold any bytes.
         try (BufferedReader lines =

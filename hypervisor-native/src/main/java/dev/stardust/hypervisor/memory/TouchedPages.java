@@ -7,7 +7,9 @@ import dev.stardust.hypervisor.libc.OpenFlags;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
-/** Asks the kernel which pages of a mapping may differ from what it started as, without touching any of them. */
+/**
+ * Asks the kernel which pages of a memory mapping may differ from their initial content, without accessing the pages.
+ */
 public final class TouchedPages {
     /** {@code whence} of lseek(2), from {@code linux/fs.h}. */
     private static final int SEEK_DATA = 3;
@@ -24,7 +26,7 @@ public final class TouchedPages {
 
     private TouchedPages() {}
 
-    /** Of a shared mapping of a file that started as one hole. */
+    /** Adds the pages that hold data in a sparse file that was initially empty. */
     public static void ofFile(int fd, long sizeBytes, DirtyBitmap into) {
         long hole = 0;
         while (hole < sizeBytes) {
@@ -32,21 +34,21 @@ public final class TouchedPages {
             if (data < 0 && Libc.errno() == Errno.ENXIO) {
                 return;
             }
-            Libc.check(data, "lseek to the next data of the guest's memory");
-            hole = Libc.check(Libc.C.lseek(fd, data, SEEK_HOLE), "lseek to the next hole of the guest's memory");
+            Libc.check(data, "lseek to the next data in the guest's memory file");
+            hole = Libc.check(Libc.C.lseek(fd, data, SEEK_HOLE), "lseek to the next hole in the guest's memory file");
             into.setBytes(data, hole - data);
         }
     }
 
-    /** Of a private mapping of a file: the pages that are this process's own. */
+    /** Adds the pages of a private file mapping of which this process has its own copy. */
     static void ofPrivateMapping(long address, long sizeBytes, DirtyBitmap into) {
         ofPrivateMapping("self", address, sizeBytes, into);
     }
 
     /**
-     * As the other, in another process of this user.
+     * Adds the pages of a private file mapping of which the given process has its own copy.
      *
-     * @param process its id
+     * @param process the id of a process of this user, or "self"
      */
     static void ofPrivateMapping(String process, long address, long sizeBytes, DirtyBitmap into) {
         ByteBuffer entries =

@@ -1,2 +1,2 @@
-/** The memory of guests, and which pages they have written. */
+/** Guest RAM: its layout and mappings, bounds-checked access, and dirty page tracking. */
 package dev.stardust.hypervisor.memory;

@@ -2,7 +2,7 @@ package dev.stardust.hypervisor.metrics;
 
 import java.util.concurrent.atomic.AtomicLong;
 
-/** A number that one thread at a time adds to and any thread reads. Allocates nothing. */
+/** A metrics counter with one writer at a time and any number of readers. It does not allocate. */
 public final class Counter {
     private final AtomicLong value = new AtomicLong();
 

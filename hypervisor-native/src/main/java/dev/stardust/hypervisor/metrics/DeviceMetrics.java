@@ -5,10 +5,11 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * What a device counted since it was made, as of one moment; the numbers of one snapshot may be a request apart.
+ * A snapshot of a virtual device's metrics since its creation. The snapshot is not atomic, so its values may differ by
+ * one request.
  *
  * @param counters by name, such as {@code read.bytes}
- * @param gauges what goes up and down, by name, such as {@code target.bytes}
+ * @param gauges by name, such as {@code target.bytes}
  * @param latencies by name, such as {@code read}
  */
 public record DeviceMetrics(

@@ -4,8 +4,9 @@ import org.HdrHistogram.Histogram;
 import org.HdrHistogram.SingleWriterRecorder;
 
 /**
- * How long something took, recorded by one thread at a time without allocating, read by any thread. Precise to one
- * sixteenth, from 1 us to 100 s: 3 KiB each, so that a host with thousands of VMs can afford several a device.
+ * Records latencies in a histogram. One thread at a time records, without allocating, and any thread can read. The
+ * range is 1 us to 100 s, with a precision of 1/16. A recorder uses 3 KiB, so even a host with thousands of VMs can
+ * have several per device.
  */
 public final class LatencyRecorder {
     private static final long LOWEST_NS = 1_000;

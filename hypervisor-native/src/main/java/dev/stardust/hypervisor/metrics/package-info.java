@@ -1,2 +1,2 @@
-/** What devices count. */
+/** Counters and latency histograms for virtual devices. */
 package dev.stardust.hypervisor.metrics;

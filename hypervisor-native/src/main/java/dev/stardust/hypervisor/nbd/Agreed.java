@@ -1,11 +1,11 @@
 package dev.stardust.hypervisor.nbd;
 
 /**
- * What a handshake ended with.
+ * The parameters negotiated in an NBD handshake.
  *
- * @param export the disk that was chosen
- * @param sizeBytes the size that the client was told, which its requests keep to even when the disk grows
- * @param structured whether replies with data are structured ones
- * @param allocation whether the client may ask what is allocated
+ * @param export the selected disk
+ * @param sizeBytes the size reported to the client; it limits requests even if the disk grows
+ * @param structured whether data is sent in structured replies
+ * @param allocation whether the client may query the allocation status
  */
 record Agreed(NbdExport export, long sizeBytes, boolean structured, boolean allocation) {}

@@ -8,7 +8,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 
-/** The server's side of a fixed newstyle handshake with one client. */
+/** Performs the server side of the NBD "fixed newstyle" handshake with one client. */
 final class Handshake {
     static final int MAX_OPTION_BYTES = 32 << 10;
 

@@ -2,7 +2,10 @@ package dev.stardust.hypervisor.nbd;
 
 import java.nio.ByteOrder;
 
-/** Numbers of the protocol, named as in the NBD project's {@code doc/proto.md}, section "Values". */
+/**
+ * Constants of the Network Block Device (NBD) protocol, named as in the NBD project's {@code doc/proto.md}, section
+ * "Values".
+ */
 final class Nbd {
     static final ByteOrder ORDER = ByteOrder.BIG_ENDIAN;
 

@@ -6,8 +6,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A client. Its threads take turns at reading: the one that has a request lets the next one read while it serves its own, so
- * that one slow request, as a flush, does not hold up the others. Threads are started as they are needed.
+ * One NBD client connection. Its threads take turns reading requests: a thread that has read one lets the next thread
+ * read while it serves its own. A slow request, such as a flush, therefore does not block the others. Threads are
+ * started on demand.
  */
 final class NbdConnection {
     /** Most requests of a client that are served at a time. */
@@ -68,7 +69,7 @@ final class NbdConnection {
             thread.start();
         } catch (OutOfMemoryError e) {
             // There are as many as the system allows: those that run serve.
-            LOG.warn("no further thread for a client of {}: {}", server.path(), e.getMessage());
+            LOG.warn("cannot start another thread for an NBD client of {}: {}", server.path(), e.getMessage());
             threadEnded();
         }
     }
@@ -77,7 +78,7 @@ final class NbdConnection {
         try {
             work.run();
         } catch (RuntimeException | Error e) {
-            LOG.error("a client of {} loses its connection by an error of the server's", server.path(), e);
+            LOG.error("closing the connection of an NBD client of {} after an internal server error", server.path(), e);
             hangUp();
         } finally {
             threadEnded();

@@ -4,11 +4,11 @@ import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import java.nio.charset.StandardCharsets;
 
 /**
- * A disk that is served.
+ * A disk that the NBD server exports.
  *
- * @param name what clients ask for, 1 to 256 bytes of UTF-8
- * @param backend the disk; it is called by several threads at a time and stays the caller's, who closes it after the server
- * @param readOnly whether everything that would change it is refused
+ * @param name the export name that clients request, 1 to 256 bytes of UTF-8
+ * @param backend the disk, which must be thread-safe; the caller closes it after the server
+ * @param readOnly whether all modifications are refused
  */
 public record NbdExport(String name, BlockBackend backend, boolean readOnly) {
     private static final int MAX_NAME_BYTES = 256;
@@ -17,7 +17,7 @@ public record NbdExport(String name, BlockBackend backend, boolean readOnly) {
         int bytes = name.getBytes(StandardCharsets.UTF_8).length;
         if (bytes == 0 || bytes > MAX_NAME_BYTES || name.indexOf('\0') >= 0) {
             throw new IllegalArgumentException(
-                    "the export's name \"" + name + "\" must have 1 to " + MAX_NAME_BYTES + " bytes, none of them 0");
+                    "the NBD export name \"" + name + "\" must have 1 to " + MAX_NAME_BYTES + " bytes and no NUL character");
         }
     }
 

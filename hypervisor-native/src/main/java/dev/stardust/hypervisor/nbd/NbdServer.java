@@ -16,10 +16,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves disks by the NBD protocol at a unix socket of mode 0600, to 16 clients at a time. Requests of a client are served up
- * to four at a time and answered as they are done; a flush of one client covers what was answered to all. Requests may have
- * 32 MiB of data; those above 2 MiB are served by pieces. A client that has not chosen a disk after 10 s loses its connection,
- * as does one that breaks the rules.
+ * Serves disks over the Network Block Device (NBD) protocol on a Unix socket of mode 0600, to at most 16 clients. Up to
+ * four requests per client run concurrently and complete in any order. A flush covers the completed writes of all
+ * clients. A request may carry 32 MiB, and is processed in pieces of 2 MiB. A client is disconnected if it violates the
+ * protocol or does not select a disk within 10 s.
  */
 public final class NbdServer implements AutoCloseable {
     static final int MAX_CLIENTS = 16;
@@ -65,7 +65,7 @@ public final class NbdServer implements AutoCloseable {
 
     NbdServer(Path path, List<NbdExport> exports, long handshakeLimitMs, long answerLimitMs) {
         if (exports.stream().map(NbdExport::name).distinct().count() < exports.size()) {
-            throw new IllegalArgumentException("two disks at " + path + " have one name");
+            throw new IllegalArgumentException("two disks exported at " + path + " have the same name");
         }
         this.path = path;
         this.exports = List.copyOf(exports);
@@ -86,20 +86,20 @@ public final class NbdServer implements AutoCloseable {
                     welcome(client, number++);
                 }
             } catch (IOException e) {
-                LOG.warn("cannot take a client at {}: {}", path, e.getMessage());
+                LOG.warn("cannot accept an NBD client at {}: {}", path, e.getMessage());
                 LockSupport.parkNanos(ACCEPT_PAUSE_NANOS);
             }
         }
     }
 
-    /** Whether there are handshakes that go on. */
+    /** Disconnects clients whose handshake has timed out. Returns whether any handshake is in progress. */
     private synchronized boolean hangUpLate() {
         long now = System.nanoTime();
         boolean some = false;
         for (NbdConnection connection : connections) {
             some |= connection.isShaking();
             if (connection.isLate(now, handshakeLimitNanos)) {
-                LOG.warn("a client of {} loses its connection: it has chosen no disk for too long", path);
+                LOG.warn("disconnecting an NBD client of {}: it did not select a disk before the handshake timeout", path);
                 connection.hangUp();
             }
         }
@@ -108,7 +108,7 @@ public final class NbdServer implements AutoCloseable {
 
     private synchronized void welcome(LocalListener.Connection client, int number) {
         if (closed || connections.size() == MAX_CLIENTS) {
-            LOG.warn("refused a client at {}: there are {}", path, connections.size());
+            LOG.warn("refused an NBD client at {}: {} clients are already connected", path, connections.size());
             client.close();
             return;
         }
@@ -147,7 +147,10 @@ public final class NbdServer implements AutoCloseable {
         notifyAll();
     }
 
-    /** Logs an error of a disk, one a second, and gives what to tell the client. A lack of space is the client's to tell. */
+    /**
+     * Logs a disk error, at most one per second, and returns the NBD error code. A lack of space is left to the client
+     * to report.
+     */
     synchronized int failed(NbdExport export, Exception e) {
         if (e instanceof BackendWaitException) {
             return Nbd.ENOSPC;
@@ -156,7 +159,7 @@ public final class NbdServer implements AutoCloseable {
         if (now - loggedNanos < LOG_PAUSE_NANOS) {
             unlogged++;
         } else {
-            LOG.error("disk {} at {} failed; {} errors before this one are not told", export.name(), path, unlogged, e);
+            LOG.error("a request to disk {} at {} failed ({} earlier errors were not logged)", export.name(), path, unlogged, e);
             loggedNanos = now;
             unlogged = 0;
         }
@@ -164,9 +167,8 @@ public final class NbdServer implements AutoCloseable {
     }
 
     /**
-     * Holds new requests and returns when those under way are answered: no disk is touched until {@link #resume()}. A write of
-     * more than 2 MiB may be held in its middle. A client that does not take an answer for 10 s meanwhile loses its
-     * connection.
+     * Blocks new requests and waits for in-flight ones. No disk is accessed until {@link #resume()}. A write of more
+     * than 2 MiB may be paused partway. A client that does not read a reply for 10 s during this wait is disconnected.
      */
     public void quiesce() {
         while (!gate.hold(answerLimitMs)) {

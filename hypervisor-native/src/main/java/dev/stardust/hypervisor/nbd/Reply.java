@@ -3,7 +3,7 @@ package dev.stardust.hypervisor.nbd;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * Heads of replies, written right before the data that they are about. Allocates nothing.
+ * Writes NBD reply headers directly in front of their data, without allocating.
  *
  * <pre>
  *  simple                      0       4       8        16

@@ -1,7 +1,7 @@
 package dev.stardust.hypervisor.nbd;
 
 /**
- * A request's header; one object takes one after the other.
+ * Parses and validates the header of an NBD request. One object is reused for successive requests.
  *
  * <pre>
  *  0       4       6      8        16       24          28

@@ -2,7 +2,10 @@ package dev.stardust.hypervisor.nbd;
 
 import java.util.concurrent.TimeUnit;
 
-/** Counts requests under way, and holds new ones when it is told to. Passing allocates nothing. */
+/**
+ * Counts in-flight NBD requests, and can block new ones so that the disks can be quiesced. Entering and leaving do not
+ * allocate.
+ */
 final class RequestGate {
     private boolean held;
     private boolean closed;

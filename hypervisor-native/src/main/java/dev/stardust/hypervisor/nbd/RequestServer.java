@@ -9,8 +9,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One thread's side of a connection: {@link #receive} a request, {@link #serve} it, and so on. Allocates nothing unless
- * something fails.
+ * Receives and serves NBD requests on one thread of a connection, by alternating {@link #receive} and {@link #serve}.
+ * It allocates only on errors.
  */
 final class RequestServer implements AutoCloseable {
     /** Most extents of an answer. */
@@ -56,7 +56,7 @@ final class RequestServer implements AutoCloseable {
             return false;
         }
         if (!request.parse(input)) {
-            return broken("sent what is no request");
+            return broken("sent an invalid request header");
         }
         if (request.type() == Nbd.CMD_DISC) {
             return false;
@@ -66,14 +66,14 @@ final class RequestServer implements AutoCloseable {
     }
 
     private boolean broken(String how) {
-        LOG.warn("a client of {} loses its connection: it {}", server.path(), how);
+        LOG.warn("disconnecting an NBD client of {}: it {}", server.path(), how);
         connection.hangUp();
         return false;
     }
 
     private boolean receiveData() {
         if (request.length() > Nbd.MAX_PAYLOAD) {
-            return broken("wants to write " + request.length() + " bytes at a time; " + Nbd.MAX_PAYLOAD + " it may");
+            return broken("sent a write of " + request.length() + " bytes, but the limit is " + Nbd.MAX_PAYLOAD);
         }
         if (error != 0) {
             return input.skip(request.length());
@@ -176,7 +176,7 @@ final class RequestServer implements AutoCloseable {
                     }
                 }
                 case Nbd.CMD_FLUSH -> flush();
-                default -> throw new IllegalStateException("request of type " + request.type());
+                default -> throw new IllegalStateException("unexpected NBD request type " + request.type());
             }
             if (request.has(Nbd.CMD_FLAG_FUA) && request.type() != Nbd.CMD_FLUSH) {
                 flush();
@@ -226,7 +226,7 @@ final class RequestServer implements AutoCloseable {
             for (long done = first; sent && done < request.length(); done += Transfer.DATA_BYTES) {
                 int length = (int) Math.min(Transfer.DATA_BYTES, request.length() - done);
                 if (read(request.offset() + done, length) != 0) {
-                    return broken("is in the middle of an answer, where it can be told of an error in no other way");
+                    return broken("has already received part of a read that then failed, and a simple reply cannot report" + " that error");
                 }
                 sent = output.send(transfer.address(Transfer.DATA), length);
             }
@@ -296,7 +296,7 @@ final class RequestServer implements AutoCloseable {
             long extent = backend.extent(at, end - at);
             long bytes = Math.abs(extent);
             if (bytes < 1 || bytes > end - at) {
-                throw new IllegalStateException("an extent of " + extent + " bytes at " + at + " before " + end);
+                throw new IllegalStateException("the disk backend returned an invalid extent of " + extent + " bytes at offset " + at + " for a range that ends at " + end);
             }
             int found = extent < 0 ? Nbd.STATE_HOLE | Nbd.STATE_ZERO : 0;
             if (count == 0 || found != state) {

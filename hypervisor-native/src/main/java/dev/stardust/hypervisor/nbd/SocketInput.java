@@ -6,8 +6,8 @@ import org.agrona.UnsafeApi;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * What a client sends over a blocking socket, read ahead, so that small requests take one system call. One thread at a
- * time. Allocates nothing but arrays that are asked for.
+ * Buffered input from an NBD client's blocking socket. It reads ahead, so that a small request needs only one system
+ * call. Not thread-safe. It allocates only the arrays that it returns.
  */
 final class SocketInput implements AutoCloseable {
     /** Most bytes that are read ahead, and that {@link #await} can have at hand. */

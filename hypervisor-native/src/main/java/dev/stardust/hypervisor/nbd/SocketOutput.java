@@ -5,7 +5,7 @@ import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import org.agrona.BufferUtil;
 
-/** Sends to a client over a blocking socket. What belongs together is sent under this object's lock. */
+/** Writes to an NBD client's blocking socket. To send several parts without interleaving, hold this object's lock. */
 final class SocketOutput {
     private final LocalListener.Connection socket;
     private volatile boolean sending;

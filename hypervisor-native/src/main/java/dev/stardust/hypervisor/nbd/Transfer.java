@@ -4,8 +4,8 @@ import dev.stardust.hypervisor.libc.MappedMemory;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * Memory for the data of one request, or for a piece of it, with room for a reply's header right before it. What was never
- * used of it takes no memory.
+ * An off-heap buffer for the data of one NBD request, or a piece of it, with space for the reply header in front. Pages
+ * that were never used consume no host memory.
  */
 final class Transfer implements AutoCloseable {
     /** Most bytes of data; longer requests are served by pieces. */

@@ -2,7 +2,9 @@ package dev.stardust.hypervisor.nbd;
 
 import java.util.ArrayDeque;
 
-/** Transfers that are used again, the one last used first, so that few of them are touched. */
+/**
+ * A pool of NBD data buffers. It reuses the most recently returned buffer first, which keeps the resident memory small.
+ */
 final class TransferPool {
     private final ArrayDeque<Transfer> free = new ArrayDeque<>();
 

@@ -1,7 +1,7 @@
 /**
- * Disks served to programs on this host by the network block device protocol, over unix sockets
- * ({@link dev.stardust.hypervisor.nbd.NbdServer}): fixed newstyle handshake, structured replies and {@code base:allocation}.
- * Its source is {@code doc/proto.md} of the NBD project. Clients are hostile: one that breaks the rules loses its
- * connection, and nobody else does.
+ * A Network Block Device (NBD) server that exports disks to programs on this host over Unix sockets ({@link
+ * dev.stardust.hypervisor.nbd.NbdServer}). It supports the fixed newstyle handshake, structured replies and {@code
+ * base:allocation}, as specified in the NBD project's {@code doc/proto.md}. Clients are untrusted: a protocol violation
+ * closes only that client's connection.
  */
 package dev.stardust.hypervisor.nbd;

@@ -3,11 +3,11 @@ package dev.stardust.hypervisor.platform;
 import java.util.Arrays;
 
 /**
- * Sends port or memory accesses of the guest to the device that owns the address. Devices are added before the machine
- * runs; looking one up takes no lock and allocates nothing.
+ * Routes a guest's port I/O or MMIO accesses to the device that owns the address. Devices are added before the machine
+ * runs. Lookups take no lock and do not allocate.
  *
- * <p>Addresses that no device owns read as all ones and ignore writes. An access that is not wholly inside one device, or
- * whose width is not a power of two, is done byte by byte.
+ * <p>Unowned addresses read as all ones and ignore writes. An access that crosses a device boundary, or whose width is
+ * not a power of two, is split into bytes.
  */
 public final class Bus {
     private static final long ALL_ONES = 0xff;

@@ -1,9 +1,9 @@
 package dev.stardust.hypervisor.platform;
 
 /**
- * A device on the PIO or MMIO bus. Calls come from vCPU threads, for a guest that may be hostile: every offset, width
- * and value must be taken. A device never throws for what the guest did; an access it does not know reads as zero and
- * is ignored when written.
+ * An emulated device on the port I/O or MMIO bus. Calls come from vCPU threads on behalf of an untrusted guest, so the
+ * device must accept every offset, width and value without throwing. Unsupported reads return zero, and unsupported
+ * writes are ignored.
  */
 public interface BusDevice {
     /**

@@ -7,8 +7,9 @@ import java.util.Map;
 import java.util.SortedMap;
 
 /**
- * What a BIOS is told of the machine (QEMU, docs/specs/fw_cfg.rst): items by number, some of which are files that a
- * directory names. Reading is all that can be done; there is no DMA.
+ * The firmware configuration device (fw_cfg), from which a BIOS reads the machine's configuration (QEMU,
+ * docs/specs/fw_cfg.rst). Items are selected by number, and a directory item lists those that are named files. The
+ * device is read-only and has no DMA interface.
  *
  * <pre>
  *   +0  selector: 2 bytes, the number of the item that is read from now on, from its start
@@ -71,7 +72,7 @@ public final class FirmwareConfig implements BusDevice {
     private static void putEntry(ByteBuffer directory, int number, String name, int size) {
         byte[] bytes = name.getBytes(StandardCharsets.US_ASCII);
         if (bytes.length >= NAME_BYTES) {
-            throw new IllegalArgumentException("the name " + name + " is longer than " + (NAME_BYTES - 1));
+            throw new IllegalArgumentException("the firmware configuration file name " + name + " is longer than " + (NAME_BYTES - 1) + " characters");
         }
         directory.putInt(size).putShort((short) number).putShort((short) 0);
         directory.put(bytes).put(new byte[NAME_BYTES - bytes.length]);

@@ -1,6 +1,6 @@
 package dev.stardust.hypervisor.platform;
 
-/** The wire from a device to the interrupt controller. */
+/** An interrupt line from an emulated device to the interrupt controller. */
 @FunctionalInterface
 public interface InterruptLine {
     /** Raises ({@code true}) or lowers the line. */

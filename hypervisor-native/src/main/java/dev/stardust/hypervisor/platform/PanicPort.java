@@ -3,8 +3,8 @@ package dev.stardust.hypervisor.platform;
 import java.util.function.Consumer;
 
 /**
- * The port by which a guest tells of its panic (QEMU, docs/specs/pvpanic.rst): a read gives the events that are known,
- * a write is an event.
+ * The pvpanic device, an I/O port through which a guest reports a kernel panic (QEMU, docs/specs/pvpanic.rst). A read
+ * returns the supported events, and a write reports an event.
  */
 public final class PanicPort implements BusDevice {
     /** The port. */
@@ -13,9 +13,9 @@ public final class PanicPort implements BusDevice {
     private static final int PANICKED = 1;
     private static final int CRASH_LOADED = 2;
 
-    /** What a guest tells. */
+    /** The panic events that a guest can report. */
     public enum Event {
-        /** It panicked, and nobody in it deals with that. */
+        /** The guest panicked and does not handle the panic itself. */
         PANICKED,
         /** It panicked, and its crash kernel takes over. */
         CRASH_LOADED

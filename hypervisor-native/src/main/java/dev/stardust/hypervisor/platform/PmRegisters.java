@@ -1,9 +1,9 @@
 package dev.stardust.hypervisor.platform;
 
 /**
- * The registers of fixed ACPI hardware (ACPI specification 6.5, 4.8.3), as far as they must be there: a guest that is told of
- * a machine without them takes a PC's interrupt controller and timer for absent, too, and leaves them as the BIOS did. They
- * never raise their interrupt: the power button is an event of the {@link PowerController}.
+ * A minimal emulation of the fixed ACPI power management registers (ACPI specification 6.5, 4.8.3). Without them, a
+ * guest assumes that the PC interrupt controller and timer are absent too, and leaves them as the BIOS configured
+ * them. The registers never raise an interrupt, because the {@link PowerController} delivers power button events.
  *
  * <pre>
  *   +0  PM1 status, 2 bytes: reads 0, nothing ever happens

@@ -6,8 +6,8 @@ import org.agrona.DirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * The machine's power, as the ACPI tables describe it: four ports of a byte each. The sleep registers are those of ACPI
- * hardware-reduced machines (ACPI specification 6.5, 4.8.3.7).
+ * The ACPI device for power-off, reset and power button events. It has four one-byte I/O ports. The sleep registers
+ * are those of hardware-reduced ACPI (ACPI specification 6.5, 4.8.3.7).
  *
  * <pre>
  *   +0  sleep control: sleep type in bits 2 to 4, bit 5 enters it; S5 powers off

@@ -1,9 +1,9 @@
 package dev.stardust.hypervisor.platform;
 
 /**
- * The reset control register of a PC's chip set at port 0xcf9 (Intel 82371SB, 2.5.1.3), by which BIOSes reboot. It lies
- * among the ports of the PCI configuration (0xcf8 to 0xcff), which this machine does not have: those read as all ones, and
- * it must own them, so that a write of the 32-bit address at 0xcf8 is not taken for one of the register.
+ * Emulates the PC chipset's reset control register at port 0xcf9 (Intel 82371SB, 2.5.1.3), which BIOSes use to reboot.
+ * The register lies within the PCI configuration ports (0xcf8 to 0xcff). The machine has no PCI, so these ports read as
+ * all ones. This device claims all of them, so that a 32-bit write to 0xcf8 is not mistaken for a reset.
  */
 public final class ResetControl implements BusDevice {
     /** Its first port. */

@@ -1,8 +1,8 @@
 package dev.stardust.hypervisor.platform;
 
 /**
- * The one thing this machine has of an 8042 keyboard controller: port 0x64, where the command 0xFE pulls the reset line.
- * Reads give 0 (nothing to read, ready for a command).
+ * Emulates only the reset function of the 8042 keyboard controller: writing 0xFE to port 0x64 resets the machine. Reads
+ * return 0 (no data, ready for a command).
  */
 public final class ResetPort implements BusDevice {
     /** The port. */

@@ -17,12 +17,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The file a guest's serial output is appended to. Output reaches the file at each newline, when the buffer is full and
- * at {@link #flush()}. A file that passes its limit is replaced by its newer half, from the start of a line; the
- * replacement is complete before it takes the name, so a reader sees the old file or the new one.
+ * Appends a guest's serial output to a log file. Output is written at each newline, when the buffer is full and on
+ * {@link #flush()}. When the file exceeds its size limit, it is atomically replaced by its newer half, starting at a
+ * line boundary.
  *
- * <p>The guest must not suffer from a full disk: output that cannot be written is dropped and reported once. As a
- * console it is one that nobody types at.
+ * <p>A full disk must not affect the guest, so output that cannot be written is dropped and the error is logged once.
+ * As a console backend, this class provides no input.
  */
 public final class SerialLog implements ConsoleBackend {
     /** Bytes a log file may grow to. */
@@ -92,7 +92,7 @@ public final class SerialLog implements ConsoleBackend {
 
     @Override
     public void onInput(Runnable listener) {
-        // Nobody types here.
+        // A log provides no input.
     }
 
     @Override
@@ -106,7 +106,7 @@ public final class SerialLog implements ConsoleBackend {
             while (buffer.hasRemaining()) {
                 file.write(buffer);
             }
-            // Asked anew: a migration may have put an earlier host's output into the file.
+            // Read the size again, because a migration may have added the previous host's output to the file.
             size = file.size();
             if (size > limit) {
                 keepNewerHalf();
@@ -115,7 +115,7 @@ public final class SerialLog implements ConsoleBackend {
         } catch (IOException e) {
             if (!failing) {
                 failing = true;
-                LOG.warn("serial output is lost: cannot write {}: {}", path, e.toString());
+                LOG.warn("dropping the guest's serial output: cannot write {}: {}", path, e.toString());
             }
         } finally {
             buffer.clear();

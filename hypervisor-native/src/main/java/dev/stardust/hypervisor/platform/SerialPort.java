@@ -7,9 +7,9 @@ import org.agrona.MutableDirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * A 16550A UART (National Semiconductor PC16550D data sheet) at a {@link ConsoleBackend}. Its transmitter is always
- * ready. Its receiver fetches what is typed as it has room, so that nothing is lost; its line is infinitely fast: bytes
- * that do not fill the FIFO to its trigger level have always waited long enough.
+ * Emulates a 16550A UART (National Semiconductor PC16550D data sheet) connected to a {@link ConsoleBackend}. The
+ * transmitter is always ready. The receiver reads input only when its FIFO has space, so no input is lost. The line is
+ * infinitely fast, so data below the FIFO's trigger level causes a timeout interrupt immediately.
  */
 public final class SerialPort implements BusDevice {
     /** First port of COM1. */
@@ -260,7 +260,7 @@ public final class SerialPort implements BusDevice {
         }
     }
 
-    /** Has output be seen that has no end of line yet. */
+    /** Flushes buffered output, including an incomplete line. */
     public synchronized void flush() {
         host.flush();
     }

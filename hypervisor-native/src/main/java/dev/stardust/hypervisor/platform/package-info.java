@@ -1,2 +1,5 @@
-/** The devices of a PC that every machine has; one that is not virtio has its registers here. */
+/**
+ * Emulated PC platform devices that are not virtio devices: the I/O buses, the serial port, power management, reset and
+ * firmware configuration.
+ */
 package dev.stardust.hypervisor.platform;

@@ -1,13 +1,13 @@
 package dev.stardust.hypervisor.ratelimit;
 
 /**
- * How fast tokens, bytes or operations, may be taken: a bucket that holds {@code burst} tokens, is full at first, and is
- * filled again at a steady rate. The parameters are those of Firecracker's token buckets, whose size is the burst and
- * whose refill time is burst by rate.
+ * The parameters of a token bucket that limits bytes or operations per second. The bucket holds {@code burst} tokens,
+ * starts full and refills at a steady rate. In Firecracker's terms, the bucket size is the burst and the refill time is
+ * the burst divided by the rate.
  *
- * @param perSecond tokens that come in a second, 1 to {@value #MAX_PER_SECOND}; 0 for no limit
- * @param burst tokens that can be taken at once after a rest: at least 1, and at most what comes in a day
- * @param oneTimeBurst tokens that are there at first besides and never come again
+ * @param perSecond the refill rate, 1 to {@value #MAX_PER_SECOND}; 0 for no limit
+ * @param burst the bucket size: at least 1, and at most one day's refill
+ * @param oneTimeBurst additional initial tokens that are never refilled
  */
 public record Rate(long perSecond, long burst, long oneTimeBurst) {
     /** Highest rate that can be asked for. */
@@ -21,18 +21,17 @@ public record Rate(long perSecond, long burst, long oneTimeBurst) {
     public Rate {
         if (perSecond < 0 || perSecond > MAX_PER_SECOND) {
             throw new IllegalArgumentException(
-                    "a limit of " + perSecond + " per second: give 1 to " + MAX_PER_SECOND + ", or 0 for no limit");
+                    "invalid rate limit of " + perSecond + " per second: use 1 to " + MAX_PER_SECOND + ", or 0 for no limit");
         }
         if (perSecond > 0 && (burst < 1 || burst > perSecond * DAY_SECONDS)) {
-            throw new IllegalArgumentException("a burst of " + burst + " with " + perSecond
-                    + " per second: give 1 to what comes in a day, " + perSecond * DAY_SECONDS);
+            throw new IllegalArgumentException("invalid burst of " + burst + " for a rate limit of " + perSecond + " per second: use 1 to " + perSecond * DAY_SECONDS + " (one day at that rate)");
         }
         if (oneTimeBurst < 0) {
             throw new IllegalArgumentException("a one-time burst of " + oneTimeBurst + " is negative");
         }
     }
 
-    /** That many a second, with a second's worth at once. */
+    /** Returns a rate with a burst of one second. */
     public static Rate perSecond(long perSecond) {
         return new Rate(perSecond, perSecond, 0);
     }

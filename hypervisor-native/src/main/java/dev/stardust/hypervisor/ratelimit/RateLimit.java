@@ -1,7 +1,7 @@
 package dev.stardust.hypervisor.ratelimit;
 
-/** What a disk or one direction of a network is allowed. */
+/** The bandwidth and operation rate limits of a disk, or of one direction of a network interface. */
 public record RateLimit(Rate bytes, Rate operations) {
-    /** Everything. */
+    /** No limit. */
     public static final RateLimit NONE = new RateLimit(Rate.UNLIMITED, Rate.UNLIMITED);
 }

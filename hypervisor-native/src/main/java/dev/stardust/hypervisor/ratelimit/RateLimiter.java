@@ -3,8 +3,8 @@ package dev.stardust.hypervisor.ratelimit;
 import java.util.function.LongSupplier;
 
 /**
- * Limits the bytes and the operations of a device. It keeps no thread and no timer: who gets no tokens is told how long
- * to wait, sets a timer and asks again. Thread safe; allocates nothing but when it is given another limit.
+ * Limits a device's bytes and operations per second with token buckets. It has no thread or timer: a throttled caller
+ * gets a wait time, sets its own timer and retries. Thread-safe. It allocates only when the limit changes.
  */
 public final class RateLimiter {
     private final LongSupplier clockNs;

@@ -1,9 +1,9 @@
 package dev.stardust.hypervisor.ratelimit;
 
 /**
- * A token bucket, kept as the time at which what was taken will have been paid for: one number and no refilling. Who
- * takes more than a full bucket holds waits until it is full and pays afterwards, so that every request is served some
- * time and the rate holds in the long run. Not thread safe.
+ * A token bucket for rate limiting. It stores only the time at which the consumed tokens will have been refilled, so it
+ * needs no periodic refill. A request larger than the bucket waits until the bucket is full and then goes into debt.
+ * Every request is therefore served eventually, and the long-term rate holds. Not thread-safe.
  */
 final class TokenBucket {
     private static final long SECOND_NS = 1_000_000_000;

@@ -1,2 +1,2 @@
-/** How much a device may read, write or send in a second. */
+/** Token bucket rate limits for the I/O of virtual devices. */
 package dev.stardust.hypervisor.ratelimit;

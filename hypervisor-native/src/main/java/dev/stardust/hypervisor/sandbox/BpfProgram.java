@@ -8,7 +8,10 @@ import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A program of the kernel's classic BPF: one register, forward jumps, ends with a return. */
+/**
+ * Builds a classic BPF program, as used for seccomp filters. Such a program has one register, jumps only forward and
+ * ends with a return.
+ */
 final class BpfProgram {
     private static final int MAX_JUMP = 255;
 
@@ -23,7 +26,7 @@ final class BpfProgram {
         instructions = new ArrayList<>(begin.instructions);
     }
 
-    /** {@code whenTrue} and {@code whenFalse} count the instructions to be left out. */
+    /** One BPF instruction. {@code whenTrue} and {@code whenFalse} are the numbers of instructions to skip. */
     record Instruction(int code, int whenTrue, int whenFalse, int operand) {}
 
     /** Loads the 32-bit word at this offset of the input. */
@@ -50,10 +53,10 @@ final class BpfProgram {
 
     private void add(long code, int whenTrue, int whenFalse, long operand) {
         if (whenTrue > MAX_JUMP || whenFalse > MAX_JUMP) {
-            throw new IllegalArgumentException("a jump over more than " + MAX_JUMP + " instructions");
+            throw new IllegalArgumentException("a BPF jump cannot skip more than " + MAX_JUMP + " instructions");
         }
         if (instructions.size() == BPF_MAXINSNS) {
-            throw new IllegalArgumentException("more than " + BPF_MAXINSNS + " instructions");
+            throw new IllegalArgumentException("a BPF program cannot have more than " + BPF_MAXINSNS + " instructions");
         }
         instructions.add(new Instruction((int) code, whenTrue, whenFalse, (int) operand));
     }

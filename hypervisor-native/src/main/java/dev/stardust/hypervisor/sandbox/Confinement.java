@@ -5,14 +5,17 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Starts processes that never had the rights of this one. */
+/**
+ * Starts sandboxed child processes. They are launched from a thread that has dropped its capabilities and file access,
+ * so they never have this process's privileges.
+ */
 public final class Confinement {
     private static final Logger LOG = LoggerFactory.getLogger(Confinement.class);
     private static final AtomicBoolean WARNED = new AtomicBoolean();
 
     private Confinement() {}
 
-    /** Something to be done with few rights. */
+    /** An action to run with reduced privileges. */
     @FunctionalInterface
     public interface Work<T> {
         T run() throws IOException;
@@ -54,8 +57,7 @@ public final class Confinement {
         if (Landlock.abi() > 0) {
             files.restrictThread();
         } else if (WARNED.compareAndSet(false, true)) {
-            LOG.warn("this kernel has no Landlock: what a worker may open is not limited; mend it with a"
-                    + " kernel of 5.13 or newer, or 'landlock' in its parameter lsm=");
+            LOG.warn("this kernel has no Landlock support, so the file access of workers is not restricted. Use" + " Linux 5.13 or newer, and add 'landlock' to the kernel parameter lsm=");
         }
     }
 

@@ -18,11 +18,11 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Which files a thread, and every thread and process that comes from it, can open, by landlock(7). Whatever no rule
- * allows fails with EACCES; that holds for TCP ports too (ABI 4), and for abstract unix sockets and processes outside
- * (ABI 6, EPERM), for which there are no rules at all. A rule belongs to the file or folder that is there now, not to
- * its name: make folders first, and do not replace them. Not restricted: stat, chdir, UDP, unix sockets in the file
- * system, descriptors that are open already.
+ * A landlock(7) ruleset that restricts which files a thread, and all threads and processes that it starts, can open.
+ * Access that no rule allows fails with EACCES. The same applies to TCP ports (ABI 4). Abstract Unix sockets and
+ * signals to processes outside the sandbox are always refused (ABI 6, EPERM). A rule applies to an existing file or
+ * directory and not to its path, so create directories first and do not replace them. Landlock does not restrict stat,
+ * chdir, UDP, Unix sockets in the file system or open descriptors.
  */
 public final class Landlock {
     /** From that version on it knows TCP ports. */
@@ -102,7 +102,7 @@ public final class Landlock {
         long abi = Libc.C.syscall(
                 Syscall.LANDLOCK_CREATE_RULESET.number(), 0, 0, LANDLOCK_CREATE_RULESET_VERSION, 0, 0, 0);
         if (abi < 0 && Libc.errno() != Errno.ENOSYS && Libc.errno() != Errno.EOPNOTSUPP) {
-            throw new NativeException("asking for the version of Landlock", Libc.errno());
+            throw new NativeException("querying the Landlock version", Libc.errno());
         }
         return (int) Math.max(0, abi);
     }
@@ -125,7 +125,7 @@ public final class Landlock {
             }
             Libc.check(
                     Libc.C.syscall(Syscall.LANDLOCK_RESTRICT_SELF.number(), ruleset, 0, 0, 0, 0, 0),
-                    "restricting a thread by Landlock");
+                    "restricting a thread with Landlock");
         } finally {
             Libc.C.close(ruleset);
         }
@@ -155,7 +155,7 @@ public final class Landlock {
         try {
             return (int) Libc.check(
                     Libc.C.syscall(Syscall.LANDLOCK_CREATE_RULESET.number(), Libc.address(attr), length, 0, 0, 0, 0),
-                    "making a Landlock ruleset");
+                    "creating a Landlock ruleset");
         } finally {
             Reference.reachabilityFence(attr);
         }
@@ -184,7 +184,7 @@ public final class Landlock {
         try {
             Libc.check(
                     Libc.C.syscall(Syscall.LANDLOCK_ADD_RULE.number(), ruleset, kind, Libc.address(attr), 0, 0, 0),
-                    "the Landlock rule for " + what);
+                    "adding the Landlock rule for " + what);
         } finally {
             Reference.reachabilityFence(attr);
         }

@@ -9,7 +9,7 @@ import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
-/** What root may do beyond other users, and what a program may gain by being executed, see capabilities(7). */
+/** Drops a thread's Linux capabilities and prevents it from gaining privileges through exec. See capabilities(7). */
 final class Privileges {
     private static final int HEADER_BYTES = 8;
     /** Two structures of effective, permitted and inheritable. */
@@ -22,7 +22,7 @@ final class Privileges {
      * from it, executes. Its user stays the same.
      */
     static void drop() {
-        Libc.check(Libc.C.prctl((int) PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), "giving up new privileges");
+        Libc.check(Libc.C.prctl((int) PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), "setting no_new_privs");
         dropBounds();
         Libc.check(
                 Libc.C.prctl((int) PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0),
@@ -43,7 +43,7 @@ final class Privileges {
     private static void dropBounds() {
         for (int capability = 0; Libc.C.prctl((int) PR_CAPBSET_DROP, capability, 0, 0, 0) == 0; capability++) {}
         if (Libc.errno() != Errno.EINVAL && Libc.errno() != Errno.EPERM) {
-            throw new NativeException("dropping the bounding capabilities", Libc.errno());
+            throw new NativeException("dropping the capability bounding set", Libc.errno());
         }
     }
 }

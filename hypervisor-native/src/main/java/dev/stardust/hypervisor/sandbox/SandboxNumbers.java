@@ -1,9 +1,9 @@
 package dev.stardust.hypervisor.sandbox;
 
 /**
- * Numbers of the kernel's headers {@code linux/landlock.h}, {@code linux/seccomp.h}, {@code linux/filter.h},
- * {@code linux/audit.h}, {@code linux/prctl.h} and {@code linux/capability.h}, by their names there. A class inside is the
- * structure of that name, a constant of it the offset of a field in bytes. A test compiles the headers and compares.
+ * Constants from the kernel headers {@code linux/landlock.h}, {@code linux/seccomp.h}, {@code linux/filter.h}, {@code
+ * linux/audit.h}, {@code linux/prctl.h} and {@code linux/capability.h}, with their original names. Each nested class
+ * mirrors a structure and holds its field offsets in bytes. A test compiles the headers and compares the values.
  */
 final class SandboxNumbers {
     static final long LANDLOCK_CREATE_RULESET_VERSION = 1;
@@ -56,7 +56,9 @@ final class SandboxNumbers {
 
     private SandboxNumbers() {}
 
-    /** What a ruleset refuses unless a rule allows it; older kernels know a shorter one. */
+    /**
+     * Layout of the access types that a Landlock ruleset denies by default. Older kernels accept only a prefix of it.
+     */
     static final class LandlockRulesetAttr {
         static final int HANDLED_ACCESS_FS = 0;
         static final int HANDLED_ACCESS_NET = HANDLED_ACCESS_FS + 8;
@@ -66,7 +68,7 @@ final class SandboxNumbers {
         private LandlockRulesetAttr() {}
     }
 
-    /** A rule for a file, or for a folder and all below it. Packed. */
+    /** Layout of a Landlock rule for a file or a directory tree. The structure is packed. */
     static final class LandlockPathBeneathAttr {
         static final int ALLOWED_ACCESS = 0;
         static final int PARENT_FD = ALLOWED_ACCESS + 8;
@@ -84,7 +86,7 @@ final class SandboxNumbers {
         private LandlockNetPortAttr() {}
     }
 
-    /** What a filter sees of a system call. */
+    /** Layout of the system call data that a seccomp filter inspects. */
     static final class SeccompData {
         static final int NR = 0;
         static final int ARCH = NR + 4;

@@ -11,12 +11,13 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * Which system calls this process may make, by seccomp(2): those that were allowed; all others fail with EPERM, unless
- * {@link #allowOthers} says otherwise. Calls of
- * another ABI (32 bits, x32), which have other numbers, kill the process. Rules are looked at in the order given, so the
- * most frequent call that has conditions goes first; a newer kernel remembers which calls need no look at all.
+ * Builds and installs a seccomp(2) filter that limits this process's system calls. Calls that are not allowed fail with
+ * EPERM, unless {@link #allowOthers} is used. Calls through another ABI (32-bit or x32) have different numbers and kill
+ * the process. Rules are checked in order, so put the most frequent conditional rule first. Newer kernels cache the
+ * unconditional ones.
  *
- * <p>Conditions are on the low 32 bits of an argument: the kernel looks at no more of those that are meant.
+ * <p>Conditions compare only the low 32 bits of an argument, because the kernel ignores the rest for the arguments that
+ * we filter.
  */
 public final class Seccomp {
     private static final int X32_BIT = 0x4000_0000;
@@ -97,7 +98,7 @@ public final class Seccomp {
      * @throws IllegalStateException if the kernel does not do it
      */
     public void install() {
-        Libc.check(Libc.C.prctl((int) PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), "giving up new privileges");
+        Libc.check(Libc.C.prctl((int) PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), "setting no_new_privs");
         BpfProgram whole = program();
         ByteBuffer instructions = whole.encode();
         ByteBuffer head = ByteBuffer.allocateDirect(SockFprog.SIZE).order(ByteOrder.nativeOrder());
@@ -113,9 +114,7 @@ public final class Seccomp {
                     0,
                     0);
             if (result != 0) {
-                throw new IllegalStateException("system calls cannot be filtered ("
-                        + (result < 0 ? Errno.text(Libc.errno()) : "thread " + result + " has another filter")
-                        + "): the kernel needs CONFIG_SECCOMP_FILTER");
+                throw new IllegalStateException("cannot install the seccomp filter (" + (result < 0 ? Errno.text(Libc.errno()) : "thread " + result + " has another filter") + "). The kernel needs CONFIG_SECCOMP_FILTER");
             }
         } finally {
             Reference.reachabilityFence(instructions);

@@ -2,7 +2,7 @@ package dev.stardust.hypervisor.sandbox;
 
 import java.util.Locale;
 
-/** System calls of Linux on x86-64, from {@code asm/unistd_64.h}: those that this package makes or a filter names. */
+/** The numbers of the Linux x86-64 system calls that this package makes or filters, from {@code asm/unistd_64.h}. */
 public enum Syscall {
     READ(0),
     WRITE(1),

@@ -1,6 +1,6 @@
 /**
- * What a process takes from itself before it runs a guest: files ({@link dev.stardust.hypervisor.sandbox.Landlock}),
- * capabilities and system calls ({@link dev.stardust.hypervisor.sandbox.Seccomp}). What they keep out, and what not, is in
- * {@code docs/internals/security.md}.
+ * The sandbox that a process enters before it runs a guest. It restricts file access ({@link
+ * dev.stardust.hypervisor.sandbox.Landlock}), capabilities and system calls ({@link
+ * dev.stardust.hypervisor.sandbox.Seccomp}). {@code docs/internals/security.md} describes its guarantees and limits.
  */
 package dev.stardust.hypervisor.sandbox;

@@ -2,7 +2,7 @@ package dev.stardust.hypervisor.virtio;
 
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** A register of bits that vCPU threads and the queue worker change at once, without a lock. */
+/** A lock-free bit register that vCPU threads and the queue worker can change concurrently. */
 final class AtomicBits {
     private final AtomicInteger bits = new AtomicInteger();
 

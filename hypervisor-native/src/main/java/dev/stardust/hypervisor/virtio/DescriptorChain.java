@@ -5,8 +5,8 @@ import org.agrona.DirectBuffer;
 import org.agrona.MutableDirectBuffer;
 
 /**
- * The buffers of one request: first those that the device reads, then those that it writes. A copy of the descriptors,
- * taken once and checked, so that a driver that changes them meanwhile changes nothing. All ranges lie in guest RAM.
+ * The buffers of one virtio request: first the device-readable ones, then the device-writable ones. It is a validated
+ * copy of the descriptors, so later changes by the guest driver have no effect. All ranges lie in guest RAM.
  */
 public final class DescriptorChain {
     private final GuestMemory memory;
@@ -35,8 +35,7 @@ public final class DescriptorChain {
     /** Appends a buffer; the caller has seen to it that there is room. */
     void add(long address, long length, boolean writable) {
         if (!memory.contains(address, length)) {
-            throw new VirtioFaultException("a descriptor names guest address 0x" + Long.toHexString(address)
-                    + ", length " + length + ", which is not in RAM");
+            throw new VirtioFaultException("a descriptor points to guest address 0x" + Long.toHexString(address) + ", length " + length + ", which is not in RAM");
         }
         if (writable) {
             writableBytes += length;
@@ -99,7 +98,7 @@ public final class DescriptorChain {
     public void readFirst(MutableDirectBuffer into, int length) {
         if (readableBytes < length) {
             throw new VirtioFaultException(
-                    "a request has " + readableBytes + " readable bytes, its header alone takes " + length);
+                    "a request has " + readableBytes + " readable bytes, but its header alone needs " + length);
         }
         int done = 0;
         for (int i = 0; done < length; i++) {

@@ -2,12 +2,12 @@ package dev.stardust.hypervisor.virtio;
 
 import dev.stardust.hypervisor.memory.GuestMemory;
 
-/** What a device may ask of its transport, from any thread. */
+/** The services that a virtio transport provides to its device. Thread-safe. */
 public interface DeviceHost {
-    /** The configuration space reads otherwise from now on; the driver is told. */
+    /** Notifies the driver that the configuration space has changed. */
     void configChanged();
 
-    /** Has a queue served soon. Allocates nothing. */
+    /** Schedules a queue to be served. Does not allocate. */
     void wake(int queue);
 
     /** The guest's memory, for a device whose queues are {@link VirtioDevice#servedElsewhere served elsewhere}. */
@@ -16,6 +16,6 @@ public interface DeviceHost {
     /** Where the driver has a queue, for such a device; null if it does not use it. */
     RemoteQueue queue(int queue);
 
-    /** Has the driver of such a device look at what was used. */
+    /** Interrupts the driver of such a device, so that it checks for completed requests. */
     void interrupt();
 }

@@ -1,10 +1,10 @@
 package dev.stardust.hypervisor.virtio;
 
 /**
- * A queue as its device sees it while it serves it.
+ * A device's view of a virtqueue while it processes requests.
  *
- * <p>Requests are taken by {@link #next}, answered by {@link #used} and shown to the driver by {@link #publish}: several
- * at once where the driver must see all or none of them.
+ * <p>The device takes requests with {@link #next}, completes them with {@link #used} and makes the completions visible
+ * to the driver with {@link #publish}. Several completions can be published atomically.
  */
 public interface DeviceQueue {
     /** Descriptors that the driver chose to have, so at most as many requests wait. */
@@ -18,7 +18,7 @@ public interface DeviceQueue {
      */
     DescriptorChain next();
 
-    /** Takes the last {@code count} requests back as not taken; none of them was used. */
+    /** Puts the last {@code count} requests back into the queue. None of them may have been completed. */
     void undo(int count);
 
     /**
@@ -33,8 +33,8 @@ public interface DeviceQueue {
     void publish();
 
     /**
-     * Whether others wait for their turn: the device returns when its work is in order. The queue is served again.
-     * Asked after each piece of work.
+     * Returns whether the device should yield to other work. Call this after each unit of work. The queue is then
+     * served again later.
      */
     boolean turnIsOver();
 }

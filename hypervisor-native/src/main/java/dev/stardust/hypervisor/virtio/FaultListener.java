@@ -1,6 +1,9 @@
 package dev.stardust.hypervisor.virtio;
 
-/** Hears that a driver broke the rules and its device stopped until it is reset. Called once for each such stop. */
+/**
+ * Is notified when a guest driver violates the virtio protocol, which stops the device until it is reset. It is called
+ * once per stop.
+ */
 @FunctionalInterface
 public interface FaultListener {
     /** Called on a vCPU's or a queue worker's thread; returns soon and does not throw. */

@@ -1,6 +1,6 @@
 package dev.stardust.hypervisor.virtio;
 
-/** The feature bits that device and driver agree on, through the 32-bit windows that the registers give. */
+/** The virtio feature negotiation registers, which expose the 64 feature bits as two 32-bit windows. */
 final class FeatureRegisters {
     private final long offered;
     private int deviceSelect;

@@ -1,6 +1,6 @@
 package dev.stardust.hypervisor.virtio;
 
-/** A 64-bit value written as two registers of 32 bits. */
+/** Updates one half of a 64-bit value that the guest writes as two 32-bit registers. */
 final class Halves {
     private static final long LOW_MASK = 0xffff_ffffL;
 

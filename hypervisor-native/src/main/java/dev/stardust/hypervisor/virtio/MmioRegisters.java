@@ -1,6 +1,6 @@
 package dev.stardust.hypervisor.virtio;
 
-/** Offsets of the virtio-mmio registers, section 4.2.2, and the bits in them. */
+/** The offsets and bits of the virtio-mmio registers (virtio 1.2, section 4.2.2). */
 final class MmioRegisters {
     static final int MAGIC_VALUE = 0x000;
     static final int VERSION = 0x004;

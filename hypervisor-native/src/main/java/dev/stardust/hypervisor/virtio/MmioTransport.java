@@ -15,11 +15,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A virtio device behind memory-mapped registers (virtio 1.2 section 4.2, version 2). Registers are accessed by vCPU
- * threads, queues are served by a {@link QueueWorker}. A driver that breaks the rules gets {@code DEVICE_NEEDS_RESET};
- * the device does nothing more until it is reset.
+ * The virtio-mmio transport, which exposes a virtio device through memory-mapped registers (virtio 1.2, section 4.2,
+ * version 2). vCPU threads access the registers, and a {@link QueueWorker} serves the queues. If the driver violates
+ * the protocol, the device sets {@code DEVICE_NEEDS_RESET} and stops until it is reset.
  *
- * <p>A transport begins paused: nothing is served before {@link #resume()}.
+ * <p>A new transport is paused and serves nothing until {@link #resume()}.
  */
 public final class MmioTransport implements BusDevice, AutoCloseable {
     /** Bytes of guest-physical address space that it takes. */
@@ -359,7 +359,7 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
         }
     }
 
-    /** Returns when no request is under way; none is served before {@link #resume()}. Paused already is no error. */
+    /** Waits for in-flight requests and serves no more until {@link #resume()}. Idempotent. */
     public void pause() {
         lock.lock();
         try {
@@ -369,17 +369,17 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
         }
     }
 
-    /** Serves again, first what the driver made available while nobody looked, here or before a restore. */
+    /** Resumes serving, starting with requests that were queued during the pause or before a restore. */
     public void resume() {
         lock.lock();
         try {
             paused = false;
             kickAll();
             if (device.servedElsewhere() && status.has(DRIVER_OK)) {
-                raise(INTERRUPT_USED_BUFFER); // Nobody listened meanwhile.
+                raise(INTERRUPT_USED_BUFFER); // Completions during the pause raised no interrupt.
             }
             if (interruptStatus.get() != 0) {
-                // An interrupt that was on its way when the machine was saved may be lost; one too many does no harm.
+                // An interrupt that was in flight during the save may be lost. A spurious one is harmless.
                 interrupt.signal();
             }
         } finally {
@@ -388,9 +388,9 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
     }
 
     /**
-     * The state of transport, queues and device, to be stored beside the guest's memory; only while paused.
+     * Returns the state of the transport, its queues and its device.
      *
-     * @throws IllegalStateException if it is not paused
+     * @throws IllegalStateException if the transport is not paused
      */
     public byte[] save() {
         lock.lock();
@@ -413,10 +413,10 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
     }
 
     /**
-     * Takes over a state that {@link #save} gave, here or in another process; only while paused.
+     * Restores a state from {@link #save}, which may come from another process. The transport must be paused.
      *
-     * @throws IllegalArgumentException if the bytes are damaged or of a device that differs from this one; the transport
-     *     is reset then
+     * @throws IllegalArgumentException if the state is corrupt or belongs to a different device; the transport is
+     *     then reset
      */
     public void restore(byte[] bytes) {
         lock.lock();
@@ -438,13 +438,11 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
 
     private void apply(TransportState state) {
         if (state.deviceId() != device.deviceId() || state.queues().length != queues.length) {
-            throw new IllegalArgumentException("the state is of device " + state.deviceId() + " with "
-                    + state.queues().length + " queues, this one has " + queues.length);
+            throw new IllegalArgumentException("the saved state is for device type " + state.deviceId() + " with " + state.queues().length + " queues, but this device is of type " + device.deviceId() + " with " + queues.length + " queues");
         }
         features.restore(state.driverFeatures(), state.deviceFeaturesSel(), state.driverFeaturesSel());
         if ((state.status() & FEATURES_OK) != 0 && !features.acceptable()) {
-            throw new IllegalArgumentException("its driver uses features 0x" + Long.toHexString(features.driver())
-                    + ", this device offers 0x" + Long.toHexString(features.offered()));
+            throw new IllegalArgumentException("the guest driver uses features 0x" + Long.toHexString(features.driver()) + ", but this device offers 0x" + Long.toHexString(features.offered()));
         }
         device.restore(state.device());
         for (int i = 0; i < queues.length; i++) {

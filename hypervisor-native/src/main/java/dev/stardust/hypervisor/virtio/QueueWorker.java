@@ -6,14 +6,14 @@ import dev.stardust.hypervisor.libc.Threads;
 import java.util.Arrays;
 
 /**
- * A thread that serves the queues of many devices off their vCPU threads: it sleeps until a queue is notified. One
- * device's slow request delays the others of the same worker. Waking and serving allocates nothing.
+ * A thread that serves the virtqueues of many devices, so that vCPU threads do not block on I/O. It sleeps until a
+ * queue is notified. A slow request delays the other devices on the same thread. Waking and serving do not allocate.
  */
 public final class QueueWorker implements AutoCloseable {
     private static final int EVENTS = 64;
     private static final long WAKE = -1;
 
-    /** A queue and a descriptor that tells when to serve it. */
+    /** A virtqueue and a file descriptor that signals when it needs serving. */
     private record Entry(MmioTransport transport, int queue, int fd) {}
 
     private final Epoll epoll = new Epoll(EVENTS);

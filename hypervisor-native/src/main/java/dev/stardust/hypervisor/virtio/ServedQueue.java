@@ -3,7 +3,10 @@ package dev.stardust.hypervisor.virtio;
 import dev.stardust.hypervisor.libc.EventFd;
 import java.util.concurrent.locks.ReentrantLock;
 
-/** What a transport hands to its device: one queue during one turn. Used under the transport's lock. */
+/**
+ * The view of a virtqueue that a transport passes to its device for one batch of requests. Guarded by the transport's
+ * lock.
+ */
 final class ServedQueue implements DeviceQueue {
     /** Most pieces of work in one turn, so that devices that share a worker get theirs. */
     private static final int BATCH = 32;

@@ -7,7 +7,8 @@ import java.nio.ByteOrder;
 import java.util.zip.CRC32C;
 
 /**
- * What a transport saves. The layout is in {@code docs/formats.md}; parsing checks everything that needs no device.
+ * The saved state of a virtio-mmio transport and its queues. The format is in {@code docs/internals/formats-virtio.md}.
+ * Parsing performs all checks that do not depend on the device.
  *
  * @param device the device's own state
  */
@@ -28,7 +29,7 @@ record TransportState(
     static final int MAX_QUEUES = 1024;
     static final int MAX_DEVICE_BYTES = 64 << 10;
 
-    /** One queue's registers and positions. */
+    /** The saved registers and ring positions of one virtqueue. */
     record Queue(int size, boolean ready, long descriptors, long driver, long device, int available, int used) {}
 
     byte[] toBytes() {
@@ -50,25 +51,25 @@ record TransportState(
 
     static TransportState parse(byte[] bytes) {
         ByteBuffer in = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
-        require(bytes.length >= HEADER_SIZE + Integer.BYTES && in.getLong() == MAGIC, "it is no virtio state");
+        require(bytes.length >= HEADER_SIZE + Integer.BYTES && in.getLong() == MAGIC, "its header is invalid");
         int version = in.getInt();
-        require(version == VERSION, "its version is " + version + ", this program knows " + VERSION);
+        require(version == VERSION, "its version is " + version + ", but this Stardust release supports only version " + VERSION);
         int end = bytes.length - Integer.BYTES;
         require(in.getInt(end) == checksum(bytes, end), "its checksum is wrong");
         int deviceId = in.getInt();
         int status = in.getInt();
         int interruptStatus = in.getInt();
-        require((status & ~STATUS_BITS) == 0 && (interruptStatus & ~INTERRUPT_BITS) == 0, "unknown status bits");
+        require((status & ~STATUS_BITS) == 0 && (interruptStatus & ~INTERRUPT_BITS) == 0, "it has unknown status bits");
         boolean inOrder = (status & DRIVER_OK) == 0 || (status & FEATURES_OK) != 0;
-        require(inOrder, "its driver is ready without having agreed on features");
+        require(inOrder, "the driver is marked as ready, but no features were negotiated");
         long driverFeatures = in.getLong();
         int deviceFeaturesSel = in.getInt();
         int driverFeaturesSel = in.getInt();
         int queueSel = in.getInt();
         int queueCount = in.getInt();
         int deviceBytes = in.getInt();
-        require(queueCount >= 0 && queueCount <= MAX_QUEUES, queueCount + " queues");
-        require(deviceBytes >= 0 && deviceBytes <= MAX_DEVICE_BYTES, deviceBytes + " bytes of device state");
+        require(queueCount >= 0 && queueCount <= MAX_QUEUES, "it has an invalid count of " + queueCount + " queues");
+        require(deviceBytes >= 0 && deviceBytes <= MAX_DEVICE_BYTES, "it has an invalid size of " + deviceBytes + " bytes of device state");
         require(end == HEADER_SIZE + queueCount * QUEUE_SIZE + deviceBytes, "its length is wrong");
         Queue[] queues = new Queue[queueCount];
         for (int i = 0; i < queueCount; i++) {

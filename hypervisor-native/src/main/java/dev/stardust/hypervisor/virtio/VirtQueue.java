@@ -5,7 +5,8 @@ import dev.stardust.hypervisor.memory.GuestMemory;
 import org.agrona.UnsafeApi;
 
 /**
- * A split virtqueue, section 2.7, seen from the device. Everything the driver wrote is checked when it is used.
+ * The device side of a split virtqueue (virtio 1.2, section 2.7). All data from the guest driver is validated before
+ * use.
  *
  * <pre>
  *  descriptor, 16 bytes            driver area (available)     device area (used)
@@ -57,7 +58,7 @@ final class VirtQueue {
 
     VirtQueue(GuestMemory memory, int maxSize) {
         if (maxSize <= 0 || maxSize > 1 << 15 || Integer.bitCount(maxSize) != 1) {
-            throw new IllegalArgumentException("a queue of " + maxSize + " descriptors");
+            throw new IllegalArgumentException("invalid virtqueue size of " + maxSize + " descriptors");
         }
         this.memory = memory;
         this.maxSize = maxSize;
@@ -119,10 +120,11 @@ final class VirtQueue {
     boolean next(DescriptorChain chain) {
         int available = memory.getU16Acquire(driver + RING_INDEX_OFFSET);
         if (available == nextAvailable && eventIndexes) {
-            // Only a queue that was found empty asks to be notified; one that is being served, or waits for something
-            // else, leaves the driver in peace.
+            // Request a notification only when the queue is empty. This saves the driver from notifying a queue that is
+            // busy or blocked.
             memory.putU16(availableEvent(), nextAvailable);
-            // What the driver made available before it saw this is not notified of.
+            // Check again, because the driver sends no notification for requests that it added before it saw this
+            // write.
             UnsafeApi.fullFence();
             available = memory.getU16Acquire(driver + RING_INDEX_OFFSET);
         }
@@ -131,8 +133,7 @@ final class VirtQueue {
             return false;
         }
         if (pending > size) {
-            throw new VirtioFaultException("the available index " + available + " is " + pending + " ahead of the "
-                    + nextAvailable + " that was served, in a queue of " + size);
+            throw new VirtioFaultException("the available index " + available + " is " + pending + " ahead of the device's index " + nextAvailable + ", which exceeds the queue size of " + size);
         }
         long slot = driver + RING_OFFSET + (long) (nextAvailable & (size - 1)) * AVAILABLE_ENTRY_SIZE;
         collect(memory.getU16(slot), chain);
@@ -176,14 +177,13 @@ final class VirtQueue {
 
     private void checkIndirect(boolean nested, int flags, long address, long length) {
         if (!indirectAllowed) {
-            throw new VirtioFaultException("an indirect descriptor, which was not negotiated");
+            throw new VirtioFaultException("the driver used an indirect descriptor, but that feature was not negotiated");
         }
         if (nested || (flags & FLAG_NEXT) != 0) {
-            throw new VirtioFaultException("an indirect descriptor inside an indirect table or with a next one");
+            throw new VirtioFaultException("an indirect descriptor is inside an indirect table or also has the NEXT flag");
         }
         if (length == 0 || length % DESCRIPTOR_SIZE != 0 || !memory.contains(address, length)) {
-            throw new VirtioFaultException("an indirect table at guest address 0x" + Long.toHexString(address)
-                    + ", length " + length + ", is not in RAM or not whole descriptors");
+            throw new VirtioFaultException("an indirect table at guest address 0x" + Long.toHexString(address) + ", length " + length + ", is not in RAM or is not a whole number of descriptors");
         }
     }
 

@@ -4,9 +4,9 @@ import dev.stardust.hypervisor.metrics.DeviceMetrics;
 import java.util.List;
 
 /**
- * A virtio device (Virtual I/O Device specification 1.2) apart from how the guest reaches it. The transport owns
- * registers and queues and hands requests over as checked chains. A device never throws for what the guest did,
- * except {@link VirtioFaultException} from {@link #serve}.
+ * A virtio device (Virtual I/O Device specification 1.2), independent of its transport. The transport owns the
+ * registers and queues, and passes requests as validated descriptor chains. Guest input must never cause an exception,
+ * except a {@link VirtioFaultException} from {@link #serve}.
  */
 public interface VirtioDevice extends AutoCloseable {
     /** The device's number, section 5. */
@@ -36,9 +36,9 @@ public interface VirtioDevice extends AutoCloseable {
     default void writeConfig(long offset, int width, long value) {}
 
     /**
-     * Told once, before anything else, by which the device reaches its transport on its own account.
+     * Connects the device to its transport. Called once, before the device is used.
      *
-     * @param host valid as long as the device
+     * @param host valid for the device's lifetime
      */
     default void attach(DeviceHost host) {}
 
@@ -71,13 +71,13 @@ public interface VirtioDevice extends AutoCloseable {
     void serve(int queue, DeviceQueue requests);
 
     /**
-     * Takes from its host how it is to be from now on, such as a size; from any thread.
+     * Changes the device's settings at run time, such as a size. Thread-safe.
      *
-     * @param numbers as the device says
-     * @throws IllegalArgumentException telling why it cannot be so
+     * @param numbers device-specific values
+     * @throws IllegalArgumentException if the values are invalid or the device has no settings
      */
     default void tell(long... numbers) {
-        throw new IllegalArgumentException("there is nothing to set");
+        throw new IllegalArgumentException("this device has no settings that can be changed");
     }
 
     /** The device's own state, at most 64 KiB; called while no request is under way. */

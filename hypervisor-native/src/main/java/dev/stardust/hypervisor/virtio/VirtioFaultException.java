@@ -1,10 +1,10 @@
 package dev.stardust.hypervisor.virtio;
 
-/** A driver broke the rules in a way that leaves its device nothing to do but ask for a reset. */
+/** Thrown when a guest driver violates the virtio protocol so badly that the device must stop until it is reset. */
 public final class VirtioFaultException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    /** Says what the driver did. */
+    /** The message describes the driver's error. */
     public VirtioFaultException(String message) {
         super(message);
     }

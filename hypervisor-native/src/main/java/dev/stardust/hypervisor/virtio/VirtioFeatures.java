@@ -1,6 +1,6 @@
 package dev.stardust.hypervisor.virtio;
 
-/** Feature bits of ring and transport, section 6. */
+/** The device-independent virtio feature bits (virtio 1.2, section 6). */
 final class VirtioFeatures {
     static final long RING_INDIRECT_DESC = 1L << 28;
     static final long RING_EVENT_IDX = 1L << 29;

@@ -1,10 +1,10 @@
 package dev.stardust.hypervisor.virtio;
 
 /**
- * A descriptor of a device whose becoming readable is a reason to serve a queue. It is watched for changes (edge): who
- * serves the queue reads until nothing is left, or is served again for another reason.
+ * A file descriptor that triggers serving a virtqueue when it becomes readable. It is edge-triggered, so the device
+ * must read it until it is empty, or arrange to be served again.
  *
- * @param fd the descriptor, which stays open as long as the transport
- * @param queue the queue
+ * @param fd the descriptor, which stays open for the transport's lifetime
+ * @param queue the queue's index
  */
 public record Wakeup(int fd, int queue) {}

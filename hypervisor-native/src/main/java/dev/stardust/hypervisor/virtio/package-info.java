@@ -1,2 +1,5 @@
-/** What all virtio devices have in common; each device is a folder of its own. */
+/**
+ * The parts shared by all virtio devices: the MMIO transport, virtqueues and queue worker threads. Each device type has
+ * its own subpackage.
+ */
 package dev.stardust.hypervisor.virtio;

@@ -3,8 +3,8 @@ package dev.stardust.hypervisor.virtio.balloon;
 import java.util.concurrent.atomic.AtomicIntegerArray;
 
 /**
- * The configuration space, section 5.5.4. The driver writes {@code actual} and {@code poison_val}, of any width and
- * wherever it likes; vCPU threads and the host use it at once.
+ * The configuration space of the memory balloon device (virtio 1.2, section 5.5.4). The driver can write {@code
+ * actual} and {@code poison_val} with any width and offset. vCPU threads and host threads access it concurrently.
  *
  * <pre>
  *  0           4        8                       12

@@ -12,13 +12,14 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A virtio memory balloon, section 5.5: the guest gives pages up, which go back to the host at once, because the host
- * asks for them or because it does not use them (free page reporting). Pages are zeros when the guest takes them back, or
- * as they were. Free page hinting is not offered: it serves migrations, which find reported pages to be zeros already.
+ * A virtio memory balloon (virtio 1.2, section 5.5). The guest gives up pages on the host's request or because they are
+ * unused (free page reporting), and the device returns them to the host immediately. When the guest reuses a page, it
+ * holds zeros or earlier content. Free page hinting is not offered, because it only helps migration, which already sees
+ * reported pages as zeros.
  *
- * <p>The queues of features that were not agreed on do not exist; drivers differ in whether they leave their numbers out
- * (the specification) or count on without them (Linux up to 6.11). Queue 3 is therefore free page reporting as well as 4,
- * and so is 2 without statistics.
+ * <p>Queues of features that were not negotiated do not exist. The specification leaves gaps in the queue numbers, but
+ * Linux up to 6.11 numbers the queues consecutively. Queues 3 and 4 are therefore both treated as the reporting queue,
+ * and so is queue 2 without statistics.
  */
 public final class BalloonDevice implements VirtioDevice {
     static final int DEVICE_ID = 5;
@@ -74,7 +75,7 @@ public final class BalloonDevice implements VirtioDevice {
         host.configChanged();
     }
 
-    /** {@inheritDoc} It is one: that of {@link #setTarget}. */
+    /** {@inheritDoc} The only value is the target for {@link #setTarget}. */
     @Override
     public void tell(long... numbers) {
         setTarget(numbers[0]);
@@ -83,8 +84,7 @@ public final class BalloonDevice implements VirtioDevice {
     private int pages(long targetBytes) {
         long pages = targetBytes >> DirtyBitmap.PAGE_SHIFT;
         if (pages < 0 || pages > ramPages) {
-            throw new IllegalArgumentException("a balloon of " + targetBytes + " bytes in a machine of "
-                    + (ramPages << DirtyBitmap.PAGE_SHIFT) + " bytes of memory");
+            throw new IllegalArgumentException("invalid balloon size of " + targetBytes + " bytes: it must be between 0 and the VM's memory size of " + (ramPages << DirtyBitmap.PAGE_SHIFT) + " bytes");
         }
         return (int) pages;
     }

@@ -4,7 +4,7 @@ import dev.stardust.hypervisor.metrics.Counter;
 import dev.stardust.hypervisor.metrics.DeviceMetrics;
 import java.util.Map;
 
-/** What a balloon did, counted by the thread that serves it. */
+/** The counters of a memory balloon device, updated by the thread that serves it. */
 final class BalloonMetrics {
     private final Counter inflatedBytes = new Counter();
     private final Counter deflatedBytes = new Counter();

@@ -1,12 +1,12 @@
 package dev.stardust.hypervisor.virtio.balloon;
 
 /**
- * What a balloon offers its guest, and how it is at first.
+ * The features and initial settings of a memory balloon device.
  *
- * @param targetBytes what the guest is to give up, rounded down to whole pages
- * @param deflateOnOom whether the guest may take pages back by itself before it kills its programs
- * @param freePageReporting whether the guest may report pages that it happens not to use
- * @param statsIntervalMs how often the guest is asked for its figures, 0 for never
+ * @param targetBytes the memory that the guest should give up, rounded down to whole pages
+ * @param deflateOnOom whether the guest may deflate the balloon when it runs out of memory
+ * @param freePageReporting whether the guest may report unused pages
+ * @param statsIntervalMs the interval for requesting memory statistics, or 0 for never
  */
 public record BalloonSettings(long targetBytes, boolean deflateOnOom, boolean freePageReporting, int statsIntervalMs) {
     public BalloonSettings {
@@ -15,7 +15,7 @@ public record BalloonSettings(long targetBytes, boolean deflateOnOom, boolean fr
 
     static void checkInterval(int statsIntervalMs) {
         if (statsIntervalMs < 0) {
-            throw new IllegalArgumentException("statistics each " + statsIntervalMs + " ms: give 0 for never");
+            throw new IllegalArgumentException("invalid balloon statistics interval of " + statsIntervalMs + " ms: use a positive value, or 0 to disable statistics");
         }
     }
 }

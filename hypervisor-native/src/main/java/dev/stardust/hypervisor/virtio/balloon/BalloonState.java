@@ -4,8 +4,8 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * What a balloon saves; the layout is in {@code docs/internals/formats-virtio.md}. A request under way is no part of it: its driver
- * has no answer yet, so it is served from its start again.
+ * The saved state of a memory balloon device. The format is in {@code docs/internals/formats-virtio.md}. A partly
+ * processed request is not saved: it is still pending in its queue and is processed again from the start.
  */
 record BalloonState(int numPages, int actual, int poisonVal) {
     static final int SIZE = 4 * Integer.BYTES;
@@ -30,18 +30,17 @@ record BalloonState(int numPages, int actual, int poisonVal) {
      */
     static BalloonState parse(byte[] bytes, long ramPages) {
         if (bytes.length != SIZE) {
-            throw new IllegalArgumentException("the state of a balloon has " + SIZE + " bytes, not " + bytes.length);
+            throw new IllegalArgumentException("the saved balloon state must have " + SIZE + " bytes, not " + bytes.length);
         }
         ByteBuffer in = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
         int version = in.getInt();
         if (version != VERSION) {
             throw new IllegalArgumentException(
-                    "the state of a balloon has version " + version + ", this program knows " + VERSION);
+                    "the saved balloon state has version " + version + ", but this Stardust release supports only version " + VERSION);
         }
         BalloonState state = new BalloonState(in.getInt(), in.getInt(), in.getInt());
         if (Integer.toUnsignedLong(state.numPages) > ramPages) {
-            throw new IllegalArgumentException("its balloon is to hold " + Integer.toUnsignedString(state.numPages)
-                    + " pages, this machine has " + ramPages);
+            throw new IllegalArgumentException("the saved balloon target is " + Integer.toUnsignedString(state.numPages) + " pages, but this VM has only " + ramPages);
         }
         return state;
     }

@@ -1,10 +1,10 @@
 package dev.stardust.hypervisor.virtio.balloon;
 
 /**
- * A balloon as it is.
+ * The current status of a memory balloon.
  *
- * @param targetBytes what the guest is to give up
- * @param actualBytes what it says that it has given up: its word, not checked
- * @param stats the guest's last figures, or null if there are none
+ * @param targetBytes the memory that the guest is asked to give up
+ * @param actualBytes the memory that the guest claims to have given up; not verified
+ * @param stats the guest's latest memory statistics, or null
  */
 public record BalloonStatus(long targetBytes, long actualBytes, GuestStats stats) {}

@@ -4,9 +4,9 @@ import dev.stardust.hypervisor.virtio.DescriptorChain;
 import dev.stardust.hypervisor.virtio.DeviceQueue;
 
 /**
- * A queue by whose requests the driver gives pages up. A request may be of any length: it is worked off range by range,
- * over several turns if need be, and answered when all of it is done. Until then the driver may not use the pages, so
- * that it does no harm to begin anew.
+ * Base class for the balloon queues through which the guest driver releases pages. A request can be of any length, so
+ * it is processed range by range, over several batches if necessary. The driver must not use the pages until the
+ * request completes, so restarting a request is safe.
  */
 abstract class GivenPages {
     /** Works off the next range of the request at hand; false if nothing was left of it. */

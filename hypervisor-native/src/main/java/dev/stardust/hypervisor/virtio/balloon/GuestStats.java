@@ -1,20 +1,20 @@
 package dev.stardust.hypervisor.virtio.balloon;
 
 /**
- * What a guest says of its memory, section 5.5.6.4: its word, not checked. A figure that it does not tell is
- * {@link #NOT_TOLD}.
+ * The memory statistics that a guest reports through its balloon driver (virtio 1.2, section 5.5.6.4). The values are
+ * not verified. A missing value is {@link #NOT_TOLD}.
  *
- * @param atMs when it said so, in milliseconds since 1970
+ * @param atMs the time of the report, in milliseconds since 1970
  * @param swapInBytes read from swap space since boot
  * @param swapOutBytes written to swap space since boot
- * @param majorFaults page faults that took input since boot
+ * @param majorFaults page faults that required I/O since boot
  * @param minorFaults other page faults since boot
- * @param freeBytes used for nothing
- * @param totalBytes all that the guest has
- * @param availableBytes what new programs could have without swapping
- * @param cacheBytes what can be had back at once, such as cached files
- * @param hugePageAllocations huge pages had since boot
- * @param hugePageFailures huge pages that could not be had since boot
+ * @param freeBytes unused memory
+ * @param totalBytes the guest's total memory
+ * @param availableBytes memory available to new programs without swapping
+ * @param cacheBytes quickly reclaimable memory, such as cached files
+ * @param hugePageAllocations successful huge page allocations since boot
+ * @param hugePageFailures failed huge page allocations since boot
  */
 public record GuestStats(
         long atMs,

@@ -8,8 +8,8 @@ import java.util.Arrays;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * The inflate queue, section 5.5.6: a request is an array of 32-bit numbers of 4 KiB pages, in any order. A batch of
- * them is sorted, so that neighbours are given back to the host together.
+ * Processes the balloon's inflate queue (virtio 1.2, section 5.5.6). A request is an unordered array of 32-bit numbers
+ * of 4 KiB pages. Each batch is sorted, so that adjacent pages are returned to the host together.
  */
 final class InflateQueue extends GivenPages {
     /** As many as Linux puts into a request. */
@@ -65,7 +65,7 @@ final class InflateQueue extends GivenPages {
             long address = Integer.toUnsignedLong(page) << DirtyBitmap.PAGE_SHIFT;
             if (!request.memory().contains(address, DirtyBitmap.PAGE_SIZE)) {
                 throw new VirtioFaultException(
-                        "the balloon is given page " + Integer.toUnsignedString(page) + ", which is not in RAM");
+                        "the balloon driver released page " + Integer.toUnsignedString(page) + ", which is not in RAM");
             }
             pages[i] = page;
         }

@@ -3,7 +3,10 @@ package dev.stardust.hypervisor.virtio.balloon;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.virtio.DescriptorChain;
 
-/** A queue of free page reporting, section 5.5.6.7: the writable buffers of a request are the free pages themselves. */
+/**
+ * Processes the balloon's free page reporting queue (virtio 1.2, section 5.5.6.7). The writable buffers of a request
+ * are the free pages, which are returned to the host.
+ */
 final class ReportQueue extends GivenPages {
     /** A longer buffer is given back in parts that end at multiples of this. */
     static final long PART_BYTES = 4 << 20;

@@ -7,8 +7,9 @@ import java.util.Arrays;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * The statistics queue, section 5.5.6.3. The driver always leaves one buffer with the device; that it is used asks for
- * new figures. So the buffer is read when it comes, and stays available until the host asks.
+ * Processes the balloon's statistics queue (virtio 1.2, section 5.5.6.3). The driver always keeps one buffer in the
+ * queue, and completing that buffer requests new statistics. The device therefore reads the buffer on arrival, but
+ * completes it only when the host wants an update.
  *
  * <pre>
  *  an entry, packed:  0     2             10

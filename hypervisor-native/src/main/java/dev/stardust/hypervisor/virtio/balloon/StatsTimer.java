@@ -3,7 +3,7 @@ package dev.stardust.hypervisor.virtio.balloon;
 import dev.stardust.hypervisor.libc.TimerFd;
 import java.util.concurrent.TimeUnit;
 
-/** Tells when the guest is to be asked for its figures again. Thread safe. */
+/** A periodic timer that signals when the balloon should request new memory statistics from the guest. Thread-safe. */
 final class StatsTimer implements AutoCloseable {
     private final TimerFd timer = new TimerFd();
     private long intervalNs;

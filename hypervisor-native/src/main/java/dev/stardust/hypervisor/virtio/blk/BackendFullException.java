@@ -2,11 +2,13 @@ package dev.stardust.hypervisor.virtio.blk;
 
 import java.io.IOException;
 
-/** What is to be written to a disk finds no room where the disk is kept. */
+/**
+ * Thrown when a write to a virtual disk fails because the host has no free disk space. The request is retried later.
+ */
 public final class BackendFullException extends BackendWaitException {
     private static final long serialVersionUID = 1L;
 
-    /** Takes over what the cause says. */
+    /** Uses the message of the cause. */
     public BackendFullException(IOException cause) {
         super("waiting for disk space", 0, cause);
     }

@@ -3,7 +3,10 @@ package dev.stardust.hypervisor.virtio.blk;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 
-/** A disk cannot do yet what it is asked for. The request is tried again: the guest sees a slow disk, and no error. */
+/**
+ * Thrown when a disk backend cannot serve a request yet. The request is retried, so the guest sees a slow disk instead
+ * of an I/O error.
+ */
 public class BackendWaitException extends IOException {
     private static final long serialVersionUID = 1L;
     private static final long SOONEST_NS = TimeUnit.MILLISECONDS.toNanos(1);
@@ -12,10 +15,10 @@ public class BackendWaitException extends IOException {
     private final long usualNs;
 
     /**
-     * Takes over what the cause says.
+     * Uses the message of the cause.
      *
-     * @param waitsFor what the guest does meanwhile, in words for the user
-     * @param usualNs a wait that is not longer is nothing to tell of
+     * @param waitsFor a user-readable status, such as "waiting for disk space"
+     * @param usualNs waits shorter than this are normal and are not reported
      */
     public BackendWaitException(String waitsFor, long usualNs, IOException cause) {
         super(cause.getMessage(), cause);
@@ -23,17 +26,17 @@ public class BackendWaitException extends IOException {
         this.usualNs = usualNs;
     }
 
-    /** What the guest does meanwhile, in words for the user. */
+    /** Returns a user-readable status, such as "waiting for disk space". */
     public String waitsFor() {
         return waitsFor;
     }
 
-    /** Whether a request that has waited so long is nothing to tell of yet. */
+    /** Returns whether a wait of this length is still too short to report. */
     public boolean isUsual(long waitedNs) {
         return waitedNs < usualNs;
     }
 
-    /** When to try a request again that has waited so long: soon while that is usual, else after {@code longNs}. */
+    /** Returns the delay before the next retry: short while the wait is still normal, and {@code longNs} after that. */
     public long retryNs(long waitedNs, long longNs) {
         return isUsual(waitedNs) ? Math.max(SOONEST_NS, waitedNs / 8) : longNs;
     }

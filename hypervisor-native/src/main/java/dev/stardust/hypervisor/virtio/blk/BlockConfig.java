@@ -4,8 +4,8 @@ import java.nio.ByteOrder;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * The configuration space of a block device, section 5.2.4, and what follows from it for requests. Read and written by
- * vCPU threads, read by the one that serves requests.
+ * The configuration space of a virtio block device (virtio 1.2, section 5.2.4), including the limits for requests.
+ * vCPU threads read and write it, and the thread that serves requests reads it.
  *
  * <pre>
  *  0           8          12        16         20        24        32        34
@@ -21,10 +21,10 @@ import org.agrona.concurrent.UnsafeBuffer;
 final class BlockConfig {
     static final int WRITEBACK = 32;
 
-    /** Most sectors of one range to be discarded or zeroed, 128 MiB, so that nobody waits long for one. */
+    /** The maximum size of one discard or write-zeroes range, 128 MiB, which bounds the time that it takes. */
     static final int MAX_RANGE_SECTORS = 1 << 18;
 
-    /** Most such ranges of a request. */
+    /** The maximum number of such ranges in a request. */
     static final int MAX_RANGES = 16;
 
     private static final ByteOrder LE = ByteOrder.LITTLE_ENDIAN;
@@ -40,7 +40,7 @@ final class BlockConfig {
     private static final int WRITE_ZEROES = 48;
     private static final int WRITE_ZEROES_MAY_UNMAP = 56;
 
-    /** Sectors are 512 bytes, disks keep blocks of 4 KiB. */
+    /** Sectors have 512 bytes, and physical blocks have 4 KiB. */
     private static final int BLOCK_EXP = 3;
 
     private final UnsafeBuffer bytes = new UnsafeBuffer(new byte[SIZE]);
@@ -73,7 +73,7 @@ final class BlockConfig {
         return value;
     }
 
-    /** Size of the disk. */
+    /** Returns the disk size in sectors. */
     long sectors() {
         return sectors;
     }
@@ -83,7 +83,7 @@ final class BlockConfig {
         bytes.putLong(0, newSectors, LE);
     }
 
-    /** Whether the driver sees to it that what it wrote becomes durable. */
+    /** Returns whether the disk is in write-back mode, where the driver must flush to make writes durable. */
     boolean writeBack() {
         return writeBack;
     }
@@ -93,7 +93,7 @@ final class BlockConfig {
         bytes.putByte(WRITEBACK, (byte) (newWriteBack ? 1 : 0));
     }
 
-    /** Whether a range, whatever its values, lies on the disk. */
+    /** Returns whether a range lies within the disk. Safe for any argument values. */
     boolean contains(long sector, long count) {
         long size = sectors;
         return sector >= 0 && count >= 0 && sector <= size && count <= size - sector;

@@ -20,17 +20,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A virtio block device, section 5.2, on a {@link BlockBackend}, which the caller closes. All its queues are served one
- * after the other and share its limit.
+ * A virtio block device (virtio 1.2, section 5.2) backed by a {@link BlockBackend}, which the caller closes. Its queues
+ * are served one at a time and share one rate limit.
  *
- * <p>A request that the backend cannot do yet, as one that finds no space on the host, stays in its queue and is tried again: the
- * guest sees a slow disk, and no error. What is behind it in its queue waits too.
+ * <p>If the backend cannot serve a request yet, for example because the host's disk is full, the request stays in its
+ * queue and is retried. The guest sees a slow disk instead of an I/O error. Later requests in the same queue wait too.
  */
 public final class BlockDevice implements VirtioDevice {
-    /** Bytes of a sector, in which requests count whatever the block size. */
+    /** The sector size in bytes. Requests use this unit regardless of the block size. */
     public static final int SECTOR_SIZE = 512;
 
-    /** The number of its kind. */
+    /** The virtio device id. */
     public static final int DEVICE_ID = 2;
 
     static final int QUEUE_SIZE = 256;
@@ -57,26 +57,22 @@ public final class BlockDevice implements VirtioDevice {
     private final RateLimiter limiter;
     private final SpaceWaits spaceWaits;
 
-    /** By queue: goes off when its next request may be worth trying again. */
+    /** One timer per queue, which fires when the queue's next request should be retried. */
     private final TimerFd[] timers;
 
     private DeviceHost host;
     private boolean failing;
 
     /**
-     * Makes one that tells nobody when its requests wait.
+     * Creates a device that does not report blocked requests.
      *
-     * @throws IllegalArgumentException if the backend's size is not whole sectors
+     * @throws IllegalArgumentException if the backend's size is not a multiple of the sector size
      */
     public BlockDevice(BlockBackend backend, BlockSettings settings) {
         this(backend, settings, new SpaceWatch(waits -> {}));
     }
 
-    /**
-     * As the other.
-     *
-     * @param space is told of requests that wait
-     */
+    /** Creates a device that reports blocked requests to {@code space}. */
     public BlockDevice(BlockBackend backend, BlockSettings settings, SpaceWatch space) {
         this(backend, settings, space, System::nanoTime);
     }
@@ -97,7 +93,7 @@ public final class BlockDevice implements VirtioDevice {
     private static long sectorsOf(BlockBackend backend) {
         long sizeBytes = backend.sizeBytes();
         if (sizeBytes < 0 || sizeBytes % SECTOR_SIZE != 0) {
-            throw new IllegalArgumentException("a disk of " + sizeBytes + " bytes is not whole sectors");
+            throw new IllegalArgumentException("the disk size of " + sizeBytes + " bytes is not a multiple of the 512-byte sector size");
         }
         return sizeBytes / SECTOR_SIZE;
     }
@@ -161,9 +157,9 @@ public final class BlockDevice implements VirtioDevice {
     }
 
     /**
-     * Shows the size that the backend has now to the guest; from any thread, after it has grown.
+     * Notifies the guest of the backend's new size after it has grown. Thread-safe.
      *
-     * @throws IllegalArgumentException if it is smaller than before, which the guest could not bear, or not whole sectors
+     * @throws IllegalArgumentException if the disk has shrunk, or its size is not a multiple of the sector size
      */
     public synchronized void resized() {
         long sectors = sectorsOf(backend);
@@ -175,7 +171,7 @@ public final class BlockDevice implements VirtioDevice {
         host.configChanged();
     }
 
-    /** Puts another limit into force; from any thread. */
+    /** Replaces the rate limit. Thread-safe. */
     public void limit(RateLimit limit) {
         limiter.set(limit);
         for (int queue = 0; queue < timers.length; queue++) {
@@ -191,7 +187,7 @@ public final class BlockDevice implements VirtioDevice {
     @Override
     public void serve(int queue, DeviceQueue requests) {
         if (spaceWaits.rests(queue)) {
-            return; // its timer goes off then
+            return; // The queue's timer triggers the retry.
         }
         for (DescriptorChain chain = requests.next(); chain != null; chain = requests.next()) {
             request.parse(chain);
@@ -257,7 +253,7 @@ public final class BlockDevice implements VirtioDevice {
         BlockState state = BlockState.parse(bytes);
         if (state.sectors() != config.sectors()) {
             throw new IllegalArgumentException(
-                    "the state is of a disk of " + state.sectors() + " sectors, this one has " + config.sectors());
+                    "the saved state is for a disk of " + state.sectors() + " sectors, but this disk has " + config.sectors());
         }
         config.setWriteBack(state.writeBack());
     }

@@ -5,7 +5,7 @@ import dev.stardust.hypervisor.metrics.DeviceMetrics;
 import dev.stardust.hypervisor.metrics.LatencyRecorder;
 import java.util.Map;
 
-/** What a disk did, counted by the thread that serves it. */
+/** The I/O counters and latencies of a virtio block device, updated by the thread that serves it. */
 final class BlockMetrics {
     private final Counter reads = new Counter();
     private final Counter readBytes = new Counter();
@@ -22,7 +22,7 @@ final class BlockMetrics {
     private final LatencyRecorder writeLatency = new LatencyRecorder();
     private final LatencyRecorder flushLatency = new LatencyRecorder();
 
-    /** Counts a request that was answered with success. */
+    /** Counts a successful request. */
     void succeeded(int type, long bytes, long durationNs) {
         switch (type) {
             case BlockRequest.T_IN -> count(reads, readBytes, bytes, readLatency, durationNs);
@@ -49,12 +49,12 @@ final class BlockMetrics {
         latency.record(durationNs);
     }
 
-    /** Counts a request that was answered with an error. */
+    /** Counts a failed request. */
     void failed() {
         errors.increment();
     }
 
-    /** Counts a request that had to wait for its limit. */
+    /** Counts a request that the rate limit delayed. */
     void throttled() {
         throttled.increment();
     }

@@ -7,8 +7,8 @@ import org.agrona.DirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * One request of a block device, section 5.2.6: {@link #parse} it, ask about it, {@link #execute} it. One object serves
- * one request after the other and allocates nothing.
+ * Parses and executes a virtio block request (virtio 1.2, section 5.2.6). Call {@link #parse}, then {@link #execute}.
+ * One object is reused for successive requests and does not allocate.
  *
  * <pre>
  *  readable                                                   writable
@@ -62,18 +62,16 @@ final class BlockRequest {
     }
 
     /**
-     * Says whether writes are durable when they are answered, as a driver expects that cannot flush, or chose so.
-     *
-     * @param canFlush whether the driver knows flushes
+     * Records whether the driver supports flush requests. If it does not, every write is flushed before it completes.
      */
     void driverCanFlush(boolean canFlush) {
         durable = !canFlush;
     }
 
     /**
-     * Takes a request in.
+     * Parses a request's header.
      *
-     * @throws dev.stardust.hypervisor.virtio.VirtioFaultException if it has no whole header
+     * @throws dev.stardust.hypervisor.virtio.VirtioFaultException if the header is incomplete
      */
     void parse(DescriptorChain request) {
         request.readFirst(header, HEADER_SIZE);
@@ -95,17 +93,19 @@ final class BlockRequest {
         return sector;
     }
 
-    /** Bytes that it moves or, once it was executed, that it discarded or zeroed. */
+    /**
+     * Returns the bytes to read or write. After a discard or write-zeroes request has run, returns the bytes cleared.
+     */
     long bytes() {
         return bytes;
     }
 
-    /** Bytes that answering it wrote into its writable part, its status included. */
+    /** Returns the bytes written to the request's writable buffers, including the status. */
     long writtenBytes() {
         return writtenBytes;
     }
 
-    /** Does it; returns the status to answer with, which {@link #answer} writes. */
+    /** Executes the request. Returns the status to pass to {@link #answer}. */
     int execute() throws IOException {
         return switch (type) {
             case T_IN -> read();
@@ -118,9 +118,9 @@ final class BlockRequest {
     }
 
     /**
-     * Writes the status.
+     * Writes the status byte.
      *
-     * @throws dev.stardust.hypervisor.virtio.VirtioFaultException if there is no room for it
+     * @throws dev.stardust.hypervisor.virtio.VirtioFaultException if the request has no writable byte
      */
     void answer(int status) {
         chain.writeLast(status);
@@ -168,7 +168,7 @@ final class BlockRequest {
         return S_OK;
     }
 
-    /** Discards or zeroes ranges; none of them before all were found good. */
+    /** Validates all ranges, and then discards or zeroes them. */
     private int clear() throws IOException {
         long length = chain.readableBytes() - HEADER_SIZE;
         if (length == 0 || length % RANGE_SIZE != 0 || length > BlockConfig.MAX_RANGES * RANGE_SIZE) {

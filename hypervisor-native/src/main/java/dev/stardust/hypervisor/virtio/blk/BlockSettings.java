@@ -4,18 +4,18 @@ import dev.stardust.hypervisor.ratelimit.RateLimit;
 import java.nio.charset.StandardCharsets;
 
 /**
- * How a disk is shown to its guest.
+ * The settings of a virtio block device.
  *
- * @param serial what the guest reads as the disk's id, at most {@value #SERIAL_SIZE} bytes of ASCII
+ * @param serial the serial number that the guest sees, at most {@value #SERIAL_SIZE} bytes of ASCII
  * @param readOnly whether writes are refused
- * @param queues number of queues, 1 to {@value #MAX_QUEUES}; one for each vCPU is best
- * @param limit what it is allowed at first
+ * @param queues number of queues, 1 to {@value #MAX_QUEUES}; one per vCPU is best
+ * @param limit the initial rate limit
  */
 public record BlockSettings(String serial, boolean readOnly, int queues, RateLimit limit) {
-    /** Bytes of the id that a guest can read. */
+    /** The size of the serial number in bytes. */
     public static final int SERIAL_SIZE = 20;
 
-    /** Most queues that make sense: a guest has no more vCPUs. */
+    /** The maximum number of queues. More would be useless, because no guest has more vCPUs. */
     public static final int MAX_QUEUES = 64;
 
     public BlockSettings {
@@ -24,7 +24,7 @@ public record BlockSettings(String serial, boolean readOnly, int queues, RateLim
                     "disk serial '" + serial + "' is longer than " + SERIAL_SIZE + " bytes, or not ASCII");
         }
         if (queues < 1 || queues > MAX_QUEUES) {
-            throw new IllegalArgumentException("a disk with " + queues + " queues: give 1 to " + MAX_QUEUES);
+            throw new IllegalArgumentException("a disk must have 1 to " + MAX_QUEUES + " queues, not " + queues);
         }
     }
 

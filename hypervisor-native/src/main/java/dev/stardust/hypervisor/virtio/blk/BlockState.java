@@ -4,15 +4,15 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * What a block device saves; the layout is in {@code docs/internals/formats-virtio.md}.
+ * The saved state of a virtio block device. The format is in {@code docs/internals/formats-virtio.md}.
  *
- * @param sectors size of the disk
- * @param writeBack what the driver chose, or the device showed at first
+ * @param sectors the disk size in sectors
+ * @param writeBack whether the disk is in write-back cache mode
  */
 record BlockState(long sectors, boolean writeBack) {
     private static final int VERSION = 2;
     private static final int SIZE = 16;
-    /** Version 1 had no version number: it was the sectors alone. */
+    /** Version 1 had no version field and contained only the sector count. */
     private static final int SIZE_1 = 8;
 
     byte[] toBytes() {
@@ -29,12 +29,12 @@ record BlockState(long sectors, boolean writeBack) {
         if (bytes.length == SIZE_1) {
             return new BlockState(in.getLong(), true);
         }
-        require(bytes.length >= Integer.BYTES, "it has " + bytes.length + " bytes");
+        require(bytes.length >= Integer.BYTES, "it has an invalid length of " + bytes.length + " bytes");
         int version = in.getInt();
-        require(version == VERSION, "its version is " + version + ", this program knows 1 and " + VERSION);
-        require(bytes.length == SIZE, "it has " + bytes.length + " bytes");
+        require(version == VERSION, "its version is " + version + ", but this Stardust release supports only versions 1 and " + VERSION);
+        require(bytes.length == SIZE, "it has an invalid length of " + bytes.length + " bytes");
         int writeBack = in.getInt();
-        require(writeBack == 0 || writeBack == 1, "its cache mode is " + writeBack);
+        require(writeBack == 0 || writeBack == 1, "its cache mode is " + writeBack + ", but must be 0 or 1");
         return new BlockState(in.getLong(), writeBack == 1);
     }
 

@@ -4,17 +4,19 @@ import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.virtio.DescriptorChain;
 import java.io.IOException;
 
-/** Moves bytes between a disk and the buffers of a request, with no copy between. Allocates nothing. */
+/**
+ * Transfers data directly between a disk backend and a request's buffers in guest RAM, without copying or allocating.
+ */
 public final class BlockTransfer {
-    /** Most bytes of one call of a backend. */
+    /** The maximum number of bytes per backend call. */
     static final int PIECE_BYTES = 1 << 20;
 
     private BlockTransfer() {}
 
     /**
-     * Reads from a disk into the writable part of a chain, which has room for it.
+     * Reads from a disk into the writable buffers of a descriptor chain, which must be large enough.
      *
-     * @param skip bytes of the writable part to leave out
+     * @param skip the number of writable bytes to skip
      */
     public static void read(BlockBackend disk, long offset, DescriptorChain into, long skip, long length)
             throws IOException {
@@ -38,15 +40,15 @@ public final class BlockTransfer {
                 disk.read(offset + done, address + done, (int) Math.min(PIECE_BYTES, length - done));
             }
         } finally {
-            // Even a read that failed may have written a part.
+            // A failed read may still have written part of the buffer.
             memory.markDirty(guestAddress, length);
         }
     }
 
     /**
-     * Writes the readable part of a chain to a disk.
+     * Writes the readable buffers of a descriptor chain to a disk.
      *
-     * @param skip bytes of the readable part to leave out
+     * @param skip the number of readable bytes to skip
      */
     static void write(BlockBackend disk, long offset, DescriptorChain from, long skip) throws IOException {
         long at = offset;

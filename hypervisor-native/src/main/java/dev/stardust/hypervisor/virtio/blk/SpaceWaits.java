@@ -4,8 +4,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * Which queues of a disk wait since their next request cannot be done yet, and when each is worth another try, however often a
- * guest notifies it. Under the lock of the disk's transport.
+ * Tracks which queues of a disk are blocked on a request that the backend cannot serve yet, and when to retry each.
+ * Guest notifications do not cause earlier retries. Guarded by the lock of the disk's transport.
  */
 final class SpaceWaits {
     static final long RETRY_NS = TimeUnit.SECONDS.toNanos(1);
@@ -26,17 +26,17 @@ final class SpaceWaits {
         retryNs = new long[queues];
     }
 
-    /** Whether a queue's next request need not be tried yet. */
+    /** Returns whether the queue is blocked and its retry is not due yet. */
     boolean rests(int queue) {
         return waits[queue] && retryNs[queue] - clockNs.getAsLong() > 0;
     }
 
-    /** Whether a queue's next request was tried in vain. */
+    /** Returns whether the queue's next request was already tried and is blocked. */
     boolean waits(int queue) {
         return waits[queue];
     }
 
-    /** A queue's next request cannot be done yet; gives when to try it again. */
+    /** Records that the queue's next request is blocked. Returns the retry delay in nanoseconds. */
     long later(int queue, BackendWaitException why) {
         long nowNs = clockNs.getAsLong();
         if (!waits[queue]) {
@@ -53,7 +53,7 @@ final class SpaceWaits {
         return restNs;
     }
 
-    /** A queue's next request was answered, or is no more. */
+    /** Records that the queue's next request was completed or cancelled. */
     void over(int queue) {
         waits[queue] = false;
         if (told[queue]) {

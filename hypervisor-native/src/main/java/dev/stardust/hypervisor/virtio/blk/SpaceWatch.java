@@ -1,11 +1,14 @@
 package dev.stardust.hypervisor.virtio.blk;
 
 /**
- * Counts the requests of a machine's disks that wait for longer than usual, as for space on the host, and tells when the first one
- * does and when none does any more. For any thread.
+ * Counts the disk requests of a machine that are blocked for an unusually long time, for example because the host's
+ * disk is full. It notifies a listener when the first request blocks and when none is blocked any more. Thread-safe.
  */
 public final class SpaceWatch {
-    /** Hears of changes, in order: what for some wait, in words for the user, or nothing if none does. It must return soon. */
+    /**
+     * Receives, in order, the user-readable reason why disk requests are blocked, or an empty string when none is. It
+     * must return quickly.
+     */
     @FunctionalInterface
     public interface Listener {
         void changed(String waitsFor);
@@ -18,7 +21,7 @@ public final class SpaceWatch {
         this.listener = listener;
     }
 
-    /** A request waits. */
+    /** Records that a request is blocked. */
     public synchronized void begins(String waitsFor) {
         waiting++;
         if (waiting == 1) {
@@ -26,7 +29,7 @@ public final class SpaceWatch {
         }
     }
 
-    /** One that waited does so no more. */
+    /** Records that a request is no longer blocked. */
     public synchronized void ends() {
         waiting--;
         if (waiting == 0) {

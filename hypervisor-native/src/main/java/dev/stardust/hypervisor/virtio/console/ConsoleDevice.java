@@ -14,7 +14,8 @@ import java.util.Map;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * A virtio console, section 5.3, with one port at a {@link ConsoleBackend} and a size that can change.
+ * A virtio console device (virtio 1.2, section 5.3) with one port, connected to a {@link ConsoleBackend}. It notifies
+ * the guest when the terminal size changes.
  *
  * <pre>
  *  configuration
@@ -67,7 +68,7 @@ public final class ConsoleDevice implements VirtioDevice {
     public void resize(int columns, int rows) {
         if (columns < 1 || columns > MAX_SIDE || rows < 1 || rows > MAX_SIDE) {
             throw new IllegalArgumentException(
-                    "a console of " + columns + " columns and " + rows + " rows: each is 1 to " + MAX_SIDE);
+                    "invalid console size of " + columns + " columns and " + rows + " rows: each must be 1 to " + MAX_SIDE);
         }
         size = packed(columns, rows);
         transport.configChanged();
@@ -211,7 +212,7 @@ public final class ConsoleDevice implements VirtioDevice {
     public void restore(byte[] state) {
         if (state.length != STATE_SIZE) {
             throw new IllegalArgumentException(
-                    "the state has " + state.length + " bytes of a console, not " + STATE_SIZE);
+                    "the saved console state has " + state.length + " bytes, but must have " + STATE_SIZE);
         }
         size = ByteBuffer.wrap(state).order(ByteOrder.LITTLE_ENDIAN).getInt();
     }

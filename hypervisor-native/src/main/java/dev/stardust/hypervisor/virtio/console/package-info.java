@@ -1,2 +1,2 @@
-/** Consoles that know their size. */
+/** The virtio console device, which also reports the terminal size to the guest. */
 package dev.stardust.hypervisor.virtio.console;

@@ -18,8 +18,9 @@ import java.util.Map;
 import java.util.stream.IntStream;
 
 /**
- * A virtio file system device, section 5.11, whose queues another program serves: one for what cannot wait, one for requests. Its
- * state is that program's, so a machine that has one cannot be saved.
+ * A virtio-fs device (virtio 1.2, section 5.11) that shares a host directory with the guest. A separate vhost-user
+ * process serves its high-priority queue and its request queue. That process holds the device's state, so a machine
+ * with this device cannot be saved.
  */
 public final class FolderDevice implements VirtioDevice {
     static final int DEVICE_ID = 26;
@@ -45,7 +46,7 @@ public final class FolderDevice implements VirtioDevice {
         this.program = program;
         byte[] name = tag.getBytes(StandardCharsets.UTF_8);
         if (name.length == 0 || name.length > TAG_BYTES) {
-            throw new IllegalArgumentException("a folder's tag has 1 to " + TAG_BYTES + " bytes, not " + name.length);
+            throw new IllegalArgumentException("a virtio-fs tag must have 1 to " + TAG_BYTES + " bytes, not " + name.length);
         }
         config.put(0, name).putInt(TAG_BYTES, QUEUES - 1);
     }
@@ -131,7 +132,9 @@ public final class FolderDevice implements VirtioDevice {
         }
     }
 
-    /** What the program does wrong is no fault of who asks; the guest hears of it when its queue is looked at. */
+    /**
+     * Records a backend error instead of throwing it. The error becomes a device fault when the queue is next served.
+     */
     private void attempt(Runnable work) {
         try {
             if (lost == null) {
@@ -150,22 +153,22 @@ public final class FolderDevice implements VirtioDevice {
             host.interrupt();
         }
         if (lost == null && program.isOver()) {
-            lost = "it has ended";
+            lost = "it has exited";
         }
         if (lost != null) {
             throw new VirtioFaultException(
-                    "the program that serves the folder is lost (" + lost + "): stop and start the VM");
+                    "the process that serves the host directory failed (" + lost + "). Stop and start the VM");
         }
     }
 
     @Override
     public byte[] save() {
-        throw new IllegalStateException("a machine with a folder of its host cannot be saved");
+        throw new IllegalStateException("a VM that mounts a host directory cannot be saved");
     }
 
     @Override
     public void restore(byte[] state) {
-        throw new IllegalArgumentException("a folder of the host has no state");
+        throw new IllegalArgumentException("a saved state cannot be restored into a VM that mounts a host directory");
     }
 
     @Override

@@ -15,8 +15,8 @@ import java.nio.ByteOrder;
 import java.util.List;
 
 /**
- * The front end of vhost-user (QEMU's docs/interop/vhost-user.rst): gives another process a guest's memory and queues, to serve
- * them. Each message, all numbers in the byte order of this machine:
+ * The front end of the vhost-user protocol (QEMU's docs/interop/vhost-user.rst). It shares a guest's memory and
+ * virtqueues with a backend process that serves them. Messages use the host's byte order and have this format:
  *
  * <pre>
  *  0         4       8       12
@@ -25,7 +25,7 @@ import java.util.List;
  *  +---------+-------+-------+-----------------+
  * </pre>
  *
- * For one thread at a time.
+ * Not thread-safe.
  */
 final class VhostUser implements AutoCloseable {
     /** The bit of features that says that there are {@link #REPLY_ACK others}. */
@@ -136,7 +136,7 @@ final class VhostUser implements AutoCloseable {
     void begin(long agreed, GuestMemory memory) {
         if ((agreed & ~features) != 0) {
             throw new IllegalStateException(
-                    "it lacks features 0x" + Long.toHexString(agreed & ~features) + " of virtio");
+                    "the vhost-user backend lacks the virtio features 0x" + Long.toHexString(agreed & ~features));
         }
         tell(SET_FEATURES, agreed | (features & PROTOCOL_FEATURES));
         List<MemoryRegion> ram = memory.regions().stream()
@@ -144,7 +144,7 @@ final class VhostUser implements AutoCloseable {
                 .toList();
         int file = memory.file();
         if (file < 0 || ram.size() > MOST_REGIONS) {
-            throw new IllegalStateException("this memory cannot be shared with another process");
+            throw new IllegalStateException("the VM's memory cannot be shared with another process");
         }
         int[] files = new int[ram.size()];
         payload().putInt(ram.size()).putInt(0);
@@ -223,7 +223,7 @@ final class VhostUser implements AutoCloseable {
         if (acknowledges) {
             receive(request);
             if (message.getLong(HEADER_BYTES) != 0) {
-                throw new IllegalStateException("it refused request " + request + " of vhost-user");
+                throw new IllegalStateException("the vhost-user backend refused request " + request);
             }
         }
     }
@@ -234,7 +234,7 @@ final class VhostUser implements AutoCloseable {
         long at = Libc.address(envelope);
         int control = files.length == 0 ? 0 : CONTROL_HEADER_BYTES + files.length * Integer.BYTES;
         envelope.clear();
-        envelope.putLong(0).putLong(0); // To nobody in particular.
+        envelope.putLong(0).putLong(0); // No destination address.
         envelope.putLong(at + VECTOR_AT).putLong(1);
         envelope.putLong(control == 0 ? 0 : at + CONTROL_AT).putLong(control).putLong(0);
         envelope.putLong(Libc.address(message)).putLong(length);
@@ -245,7 +245,7 @@ final class VhostUser implements AutoCloseable {
         try {
             long sent = Libc.C.sendmsg(fd, at, MSG_NOSIGNAL);
             if (sent != length) {
-                throw new NativeException("sending to a program by vhost-user", sent < 0 ? Libc.errno() : Errno.EPROTO);
+                throw new NativeException("sending to the vhost-user backend", sent < 0 ? Libc.errno() : Errno.EPROTO);
             }
         } finally {
             Reference.reachabilityFence(envelope);
@@ -262,12 +262,12 @@ final class VhostUser implements AutoCloseable {
             long more = UnixSocket.receive(fd, Libc.address(message) + got, wanted - got);
             if (UnixSocket.isNotNow(more) || more == -Errno.EINTR) {
                 if (System.nanoTime() > end) {
-                    throw new IllegalStateException("it does not answer request " + request + " of vhost-user");
+                    throw new IllegalStateException("the vhost-user backend did not reply to request " + request + " in time");
                 }
                 readable.await(ANSWER_MS);
             } else if (more <= 0) {
                 throw new NativeException(
-                        "reading from a program by vhost-user", more == 0 ? Errno.ECONNRESET : (int) -more);
+                        "reading from the vhost-user backend", more == 0 ? Errno.ECONNRESET : (int) -more);
             } else {
                 got += (int) more;
             }
@@ -277,7 +277,7 @@ final class VhostUser implements AutoCloseable {
                 && (flags & (VERSION_MASK | IS_REPLY)) == (VERSION | IS_REPLY)
                 && message.getInt(2 * Integer.BYTES) == Long.BYTES;
         if (!right) {
-            throw new IllegalStateException("its answer to request " + request + " of vhost-user is none");
+            throw new IllegalStateException("the vhost-user backend sent an invalid reply to request " + request);
         }
     }
 

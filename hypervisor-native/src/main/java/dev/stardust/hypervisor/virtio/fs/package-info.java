@@ -1,2 +1,2 @@
-/** Folders of the host (virtio-fs), served by another program that is spoken to by vhost-user. */
+/** The virtio-fs device, which shares a host directory with a guest through a separate vhost-user process. */
 package dev.stardust.hypervisor.virtio.fs;

@@ -4,7 +4,7 @@ import dev.stardust.hypervisor.libc.Errno;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Tells once that a network fails and not again for each frame, which a guest could fill the log with. */
+/** Logs network backend errors and suppresses repeats of the same error, so that a guest cannot flood the log. */
 final class BackendTrouble {
     private static final Logger LOG = LoggerFactory.getLogger(BackendTrouble.class);
 
@@ -18,7 +18,7 @@ final class BackendTrouble {
     void failed(String what, int errno) {
         if (errno != lastErrno) {
             lastErrno = errno;
-            LOG.warn("network {}: {} a frame failed: {}; further ones are only counted", mac, what, Errno.text(errno));
+            LOG.warn("network interface {}: {} a frame failed: {}. Repeats of this error are not logged", mac, what, Errno.text(errno));
         }
     }
 }

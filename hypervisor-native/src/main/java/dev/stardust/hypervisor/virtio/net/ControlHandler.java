@@ -6,7 +6,7 @@ import java.nio.ByteOrder;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * Answers commands of the control queue, section 5.1.6.5.
+ * Handles the commands on a network device's control queue (virtio 1.2, section 5.1.6.5).
  *
  * <pre>
  *  readable                              writable
@@ -16,7 +16,7 @@ import org.agrona.concurrent.UnsafeBuffer;
  *  +-------+---------+------------+      +-----+
  * </pre>
  *
- * What the driver says it wants to receive is accepted and not used: it gets every frame, as it would from a hub.
+ * Receive filters are accepted but not applied, so the driver receives every frame.
  */
 final class ControlHandler {
     static final int CLASS_RX = 0;

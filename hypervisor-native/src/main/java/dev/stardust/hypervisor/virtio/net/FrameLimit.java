@@ -5,7 +5,7 @@ import dev.stardust.hypervisor.ratelimit.RateLimit;
 import dev.stardust.hypervisor.ratelimit.RateLimiter;
 import java.util.function.LongSupplier;
 
-/** What one direction may carry. A frame is paid for once, however often it is tried. */
+/** Applies a rate limit to one direction of a network device. Each frame is charged once, even if it is retried. */
 final class FrameLimit implements AutoCloseable {
     private final RateLimiter limiter;
     private final TimerFd timer = new TimerFd();

@@ -1,12 +1,12 @@
 package dev.stardust.hypervisor.virtio.net;
 
 /**
- * What a virtio-net device sends to and receives from: whole Ethernet frames, each behind a header of
- * {@link #HEADER_BYTES}, a {@code struct virtio_net_hdr_v1} (section 5.1.6). Declared beside the device so that devices
- * never know host networks.
+ * The host side of a virtio-net device. It sends and receives whole Ethernet frames, each preceded by a {@code struct
+ * virtio_net_hdr_v1} of {@link #HEADER_BYTES} (virtio 1.2, section 5.1.6). This interface keeps the device independent
+ * of host networking.
  *
- * <p>Reads and writes come from one thread at a time, allocate nothing, and neither block nor throw. Addresses are native
- * addresses that the caller has checked.
+ * <p>One thread at a time reads and writes. These calls must not block, throw or allocate. Addresses are native
+ * addresses that the caller has validated.
  */
 public interface NetBackend extends AutoCloseable {
     /** Bytes before each frame. */

@@ -4,7 +4,8 @@ import java.nio.ByteOrder;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * The configuration space, section 5.1.4; read by vCPU threads while others change it.
+ * The configuration space of a virtio network device (virtio 1.2, section 5.1.4). vCPU threads read it while other
+ * threads change it.
  *
  * <pre>
  *  0          6        8                     10    12

@@ -12,8 +12,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * A virtio network device, section 5.1, on a {@link NetBackend}, which the caller closes. A driver that comes back from a
- * saved state is asked to announce its address, so that switches learn where it is now.
+ * A virtio network device (virtio 1.2, section 5.1) backed by a {@link NetBackend}, which is closed with the device.
+ * After a restore, it asks the guest driver to announce its MAC address, so that switches learn the VM's new location.
  */
 public final class NetDevice implements VirtioDevice, AutoCloseable {
     static final int DEVICE_ID = 1;
@@ -179,7 +179,7 @@ public final class NetDevice implements VirtioDevice, AutoCloseable {
         NetState saved = NetState.parse(state);
         if (saved.mtu() != config.mtu()) {
             throw new IllegalArgumentException(
-                    "the state is of a network with an MTU of " + saved.mtu() + ", this one has " + config.mtu());
+                    "the saved state is for a network device with an MTU of " + saved.mtu() + ", but this device has " + config.mtu());
         }
         config.setMac(saved.mac());
         config.setStatus(NetConfig.STATUS_LINK_UP, saved.linkUp());
@@ -188,8 +188,9 @@ public final class NetDevice implements VirtioDevice, AutoCloseable {
     }
 
     /**
-     * Its state will be that of another machine, and the guest be told this one's address. Until then, for a while at most, nothing is
-     * sent: switches would look for the other machine here.
+     * Declares that the state of another VM will be restored and that the guest will then get this device's MAC
+     * address. Until that happens or a timeout expires, outgoing frames are dropped. Otherwise switches would send the
+     * other VM's traffic here.
      */
     public void expectCopy() {
         ofCopy = true;

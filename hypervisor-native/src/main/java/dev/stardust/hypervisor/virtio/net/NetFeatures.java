@@ -1,6 +1,6 @@
 package dev.stardust.hypervisor.virtio.net;
 
-/** Feature bits of a network device, section 5.1.3: those that this device or a backend can offer. */
+/** The virtio-net feature bits that this device or its backend can offer (virtio 1.2, section 5.1.3). */
 public final class NetFeatures {
     /** The device completes checksums that the driver left partial. */
     public static final long CSUM = 1L << 0;

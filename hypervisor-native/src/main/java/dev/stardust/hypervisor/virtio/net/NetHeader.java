@@ -4,7 +4,8 @@ import java.nio.ByteOrder;
 import org.agrona.MutableDirectBuffer;
 
 /**
- * The header before each frame, section 5.1.6, {@code struct virtio_net_hdr_v1} of {@code <linux/virtio_net.h>}.
+ * Validates and edits the virtio-net header that precedes each frame (virtio 1.2, section 5.1.6; {@code struct
+ * virtio_net_hdr_v1} in {@code <linux/virtio_net.h>}).
  *
  * <pre>
  *  0       1          2         4          6            8             10            12

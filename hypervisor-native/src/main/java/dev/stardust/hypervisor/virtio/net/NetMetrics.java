@@ -4,9 +4,12 @@ import dev.stardust.hypervisor.metrics.Counter;
 import dev.stardust.hypervisor.metrics.DeviceMetrics;
 import java.util.Map;
 
-/** What went through a network device, in the guest's words, counted by the thread that serves it. */
+/**
+ * The traffic counters of a network device, from the guest's point of view. The thread that serves the device updates
+ * them.
+ */
 final class NetMetrics {
-    /** One direction. Bytes are of Ethernet frames. */
+    /** The traffic counters for one direction. Byte counts cover whole Ethernet frames. */
     static final class Direction {
         private final Counter frames = new Counter();
         private final Counter bytes = new Counter();

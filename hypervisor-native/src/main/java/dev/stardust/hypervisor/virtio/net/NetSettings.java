@@ -4,12 +4,12 @@ import dev.stardust.hypervisor.ratelimit.RateLimit;
 import java.util.HexFormat;
 
 /**
- * How a network is shown to its guest.
+ * The settings of a virtio network device.
  *
- * @param mac the guest's address when its driver starts, 6 bytes, not a multicast address
- * @param mtu most bytes of an IP packet, {@value #MIN_MTU} to {@value #MAX_MTU}
- * @param receiveLimit what the guest may receive at first
- * @param transmitLimit what the guest may send at first
+ * @param mac the guest's initial MAC address: 6 bytes, not multicast
+ * @param mtu the maximum IP packet size in bytes, {@value #MIN_MTU} to {@value #MAX_MTU}
+ * @param receiveLimit the initial rate limit for traffic to the guest
+ * @param transmitLimit the initial rate limit for traffic from the guest
  */
 public record NetSettings(byte[] mac, int mtu, RateLimit receiveLimit, RateLimit transmitLimit) {
     /** Least MTU, of IPv4 (RFC 791). */
@@ -22,10 +22,10 @@ public record NetSettings(byte[] mac, int mtu, RateLimit receiveLimit, RateLimit
         mac = mac.clone();
         if (mac.length != NetConfig.MAC_BYTES || (mac[0] & 1) != 0) {
             throw new IllegalArgumentException(
-                    "a network device with the address " + text(mac) + ": 6 bytes are needed, the first of them even");
+                    "invalid MAC address " + text(mac) + ": it must have 6 bytes, and the first byte must be even (unicast)");
         }
         if (mtu < MIN_MTU || mtu > MAX_MTU) {
-            throw new IllegalArgumentException("an MTU of " + mtu + ": give " + MIN_MTU + " to " + MAX_MTU);
+            throw new IllegalArgumentException("invalid MTU of " + mtu + ": use " + MIN_MTU + " to " + MAX_MTU);
         }
     }
 

@@ -11,8 +11,8 @@ import java.nio.ByteOrder;
 import org.agrona.UnsafeApi;
 
 /**
- * A connection to passt (passt(1)), a network of the host that needs no rights. Both ways a stream of frames without
- * offloads, as QEMU's {@code -netdev stream} has them:
+ * A network backend that connects to passt(1), which provides user-mode networking without privileges. Both directions
+ * carry length-prefixed frames without offloads, as in QEMU's {@code -netdev stream}:
  *
  * <pre>
  *  0                    4

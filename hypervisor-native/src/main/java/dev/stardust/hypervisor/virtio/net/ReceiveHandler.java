@@ -8,9 +8,9 @@ import java.nio.ByteBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * Hands frames to the driver, section 5.1.6.4. A frame is read only when there is a buffer to begin with, so that frames
- * wait in the backend while the driver has none; one that needs more buffers than there are is held here until then, and
- * lost when the machine is saved meanwhile.
+ * Delivers incoming network frames to the guest driver (virtio 1.2, section 5.1.6.4). A frame is read only if the
+ * driver has a free buffer, so frames otherwise wait in the backend. A frame that needs more buffers than are available
+ * is held here, and is lost if the machine is saved in the meantime.
  */
 final class ReceiveHandler {
     /** One byte more than any frame has: a frame that fills it was cut off. */
@@ -132,7 +132,7 @@ final class ReceiveHandler {
             chain = left > 1 ? queue.next() : null;
         }
         if (done < held) {
-            throw new VirtioFaultException("receive buffers changed while they were filled");
+            throw new VirtioFaultException("the driver changed its receive buffers while the device was filling them");
         }
         queue.publish();
         metrics.passed(held - NetBackend.HEADER_BYTES);

@@ -13,8 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A tap of the host ({@code Documentation/networking/tuntap.rst} of the kernel). The kernel does what the driver left
- * undone in a frame, and leaves undone what the driver agreed to do.
+ * A network backend that uses a TAP interface of the host (the kernel's {@code Documentation/networking/tuntap.rst}).
+ * It supports checksum and segmentation offloads in both directions.
  */
 public final class TapBackend implements NetBackend {
     private static final Logger LOG = LoggerFactory.getLogger(TapBackend.class);
@@ -45,7 +45,7 @@ public final class TapBackend implements NetBackend {
         ByteBuffer request = request("");
         if (Libc.C.ioctl(fd, TunIoctl.TUNGETIFF, Libc.address(request)) < 0
                 || (request.getShort(TunIoctl.IFREQ_FLAGS_OFFSET) & FLAGS) != FLAGS) {
-            throw new IllegalArgumentException("descriptor " + fd + " is no tap with headers of offloads");
+            throw new IllegalArgumentException("file descriptor " + fd + " is not a TAP interface with virtio-net headers");
         }
         ByteBuffer headerBytes = ByteBuffer.allocateDirect(Integer.BYTES).order(ByteOrder.nativeOrder());
         headerBytes.putInt(0, HEADER_BYTES);
@@ -77,15 +77,14 @@ public final class TapBackend implements NetBackend {
     public static int openDescriptor(String name) {
         ByteBuffer request = request(name);
         if (Libc.C.if_nametoindex(Libc.address(request)) == 0) {
-            // The kernel would make one, which no bridge knows.
-            throw new NativeException("open of tap " + name, Errno.ENODEV);
+            // Otherwise the kernel would create a new interface that is not attached to any bridge.
+            throw new NativeException("opening TAP interface " + name, Errno.ENODEV);
         }
         int fd = Libc.open(DEVICE, OpenFlags.READ_WRITE | OpenFlags.NONBLOCK);
         try {
             Libc.check(
                     Libc.C.ioctl(fd, TunIoctl.TUNSETIFF, Libc.address(request)),
-                    "open of tap " + name
-                            + ", which takes its owner or CAP_NET_ADMIN and nobody else who has it open,");
+                    "opening TAP interface " + name + " (it must not be in use, and you must own it or have CAP_NET_ADMIN)");
             return fd;
         } catch (NativeException e) {
             Libc.C.close(fd);
@@ -98,7 +97,7 @@ public final class TapBackend implements NetBackend {
     private static ByteBuffer request(String name) {
         byte[] bytes = name.getBytes(StandardCharsets.US_ASCII);
         if (bytes.length >= TunIoctl.IFREQ_NAME_BYTES) {
-            throw new IllegalArgumentException("the name of tap " + name + " is longer than 15 characters");
+            throw new IllegalArgumentException("the TAP interface name " + name + " is longer than 15 characters");
         }
         ByteBuffer request = ByteBuffer.allocateDirect(TunIoctl.IFREQ_BYTES).order(ByteOrder.nativeOrder());
         return request.put(0, bytes).putShort(TunIoctl.IFREQ_FLAGS_OFFSET, (short) FLAGS);
@@ -119,7 +118,7 @@ public final class TapBackend implements NetBackend {
                     | ((features & NetFeatures.GUEST_TSO6) != 0 ? TunIoctl.TUN_F_TSO6 : 0);
         }
         if (Libc.C.ioctl(fd, TunIoctl.TUNSETOFFLOAD, flags) < 0) {
-            LOG.warn("a tap does not take offloads 0x{}: {}", Integer.toHexString(flags), Errno.text(Libc.errno()));
+            LOG.warn("the TAP interface rejected the offload flags 0x{}: {}", Integer.toHexString(flags), Errno.text(Libc.errno()));
         }
     }
 

@@ -7,7 +7,10 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import org.agrona.concurrent.UnsafeBuffer;
 
-/** Sends what the driver offers, straight from its RAM. The header is copied first, so that it stays as it was checked. */
+/**
+ * Sends the guest's outgoing network frames directly from guest RAM. The header is copied first, so that the guest
+ * cannot change it after validation.
+ */
 final class TransmitHandler {
     private static final int VECTOR_BYTES = 16;
     private static final int MIN_BYTES = NetBackend.HEADER_BYTES + 14;

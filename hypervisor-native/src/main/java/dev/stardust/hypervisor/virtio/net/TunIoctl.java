@@ -1,6 +1,6 @@
 package dev.stardust.hypervisor.virtio.net;
 
-/** Requests and flags of {@code <linux/if_tun.h>}. */
+/** The ioctl numbers and flags for TAP interfaces, from {@code <linux/if_tun.h>}. */
 public final class TunIoctl {
     private static final int TYPE = 'T';
     private static final long WRITE = 1L << 30;

@@ -1,2 +1,2 @@
-/** Network interfaces, on taps or sockets of passt. */
+/** The virtio network device (virtio-net), with backends for TAP interfaces and passt. */
 package dev.stardust.hypervisor.virtio.net;

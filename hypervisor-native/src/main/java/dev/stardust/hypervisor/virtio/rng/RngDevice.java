@@ -17,8 +17,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A virtio entropy device, section 5.4, which gives what getrandom(2) of the host gives, at most
- * {@link #MAX_REQUEST_BYTES} a request, and no faster than its limit. It has no state. It is closed after its transport.
+ * A virtio entropy device (virtio 1.2, section 5.4) that supplies random bytes from the host's getrandom(2). It is
+ * rate-limited and returns at most {@link #MAX_REQUEST_BYTES} per request. It has no state to save. Close it after its
+ * transport.
  */
 public final class RngDevice implements VirtioDevice, AutoCloseable {
     /** Bytes that a request is given at most, however large its buffers are: getrandom does not return before. */
@@ -130,7 +131,7 @@ public final class RngDevice implements VirtioDevice, AutoCloseable {
     @Override
     public void restore(byte[] state) {
         if (state.length != 0) {
-            throw new IllegalArgumentException("the state has " + state.length + " bytes of an entropy device, not 0");
+            throw new IllegalArgumentException("the saved state of an entropy device must be empty, but has " + state.length + " bytes");
         }
     }
 

@@ -1,6 +1,8 @@
 package dev.stardust.hypervisor.virtio.scsi;
 
-/** The commands of MMC-6 about drive and disc: one session with one data track. */
+/**
+ * Implements the SCSI MMC-6 commands that query a CD drive and its disc. The disc has one session with one data track.
+ */
 final class CdDisc {
     private static final int DATA_TRACK = 0x14;
     private static final int FIRST_TRACK = 1;

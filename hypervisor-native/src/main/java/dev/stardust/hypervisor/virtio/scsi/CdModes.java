@@ -1,6 +1,6 @@
 package dev.stardust.hypervisor.virtio.scsi;
 
-/** MODE SENSE, SPC-4 section 6.11: pages of settings, none of which can be changed. */
+/** Implements the SCSI MODE SENSE command for the CD drive (SPC-4, section 6.11). All mode pages are read-only. */
 final class CdModes {
     private static final int ALL_PAGES = 0x3f;
     private static final int CHANGEABLE = 1;

@@ -4,7 +4,9 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 
-/** What a CD drive tells about itself and its disc that never changes (SPC-4 section 6.4 and 7.8, MMC-6). */
+/**
+ * The constant data that the emulated CD drive reports about itself and its disc (SPC-4, sections 6.4 and 7.8; MMC-6).
+ */
 final class CdPages {
     static final int BLOCK_SIZE = 2048;
 

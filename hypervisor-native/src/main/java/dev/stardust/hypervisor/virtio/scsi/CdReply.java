@@ -4,7 +4,10 @@ import java.nio.ByteOrder;
 import org.agrona.DirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
-/** What a command answers, big-endian, written from its start on and cut to what was asked for. Reused. */
+/**
+ * A reusable buffer for the big-endian response to a SCSI command. The response is truncated to the length that the
+ * command requested.
+ */
 final class CdReply {
     /** More than the longest answer, which is that of all features. */
     private static final int CAPACITY = 256;

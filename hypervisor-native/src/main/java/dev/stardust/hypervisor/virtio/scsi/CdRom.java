@@ -3,8 +3,8 @@ package dev.stardust.hypervisor.virtio.scsi;
 import static dev.stardust.hypervisor.virtio.scsi.Cdb.*;
 
 /**
- * A CD or DVD drive with a disc that stays in it, as Linux's sr driver and SeaBIOS use one (SPC-4, SBC-3, MMC-6). It
- * executes one command after the other and allocates nothing: a command's answer is in {@link #reply}, or on the disc at
+ * Emulates a SCSI CD or DVD drive with a fixed disc, as needed by Linux's sr driver and SeaBIOS (SPC-4, SBC-3, MMC-6).
+ * It executes one command at a time and does not allocate. A command's result is in {@link #reply}, or on the disc at
  * {@link #readOffset}.
  */
 final class CdRom {

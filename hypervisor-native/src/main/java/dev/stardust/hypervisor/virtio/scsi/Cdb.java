@@ -3,7 +3,10 @@ package dev.stardust.hypervisor.virtio.scsi;
 import java.nio.ByteOrder;
 import org.agrona.DirectBuffer;
 
-/** A command descriptor block: the operation in its first byte, all else big-endian (SPC-4 section 4.3). */
+/**
+ * A view of a SCSI command descriptor block (CDB). The first byte is the operation code, and all other fields are
+ * big-endian (SPC-4, section 4.3).
+ */
 final class Cdb {
     static final int TEST_UNIT_READY = 0x00;
     static final int REQUEST_SENSE = 0x03;

@@ -4,8 +4,8 @@ import java.nio.ByteOrder;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * The configuration space of a SCSI host, section 5.6.4. Read and written by vCPU threads; the two sizes that a driver
- * chooses are read by the thread that serves requests.
+ * The configuration space of a virtio SCSI controller (virtio 1.2, section 5.6.4). vCPU threads read and write it. The
+ * thread that serves requests reads the sense and CDB sizes that the driver selects.
  *
  * <pre>
  *  0          4         8             12           16           20          24        28        30       32       36

@@ -6,8 +6,8 @@ import java.nio.ByteOrder;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * Requests on the control queue, section 5.6.6.2. Every command is answered before the next request is looked at, so
- * there is never a task to be aborted, which all these functions take for success.
+ * Handles requests on the virtio-scsi control queue (virtio 1.2, section 5.6.6.2). Each SCSI command completes before
+ * the next request is read, so there is never a task to abort, and abort requests always succeed.
  *
  * <pre>
  *  task management                        asynchronous notification: query and subscribe
@@ -69,14 +69,13 @@ final class ScsiControl {
                 answer.putByte(Integer.BYTES, (byte) unit(NOTIFICATION_LUN_OFFSET));
                 yield write(chain, NOTIFICATION_ANSWER_SIZE);
             }
-            default -> throw new VirtioFaultException("a SCSI control request of type " + type);
+            default -> throw new VirtioFaultException("a SCSI control request has the unknown type " + type);
         };
     }
 
     private int write(DescriptorChain chain, int length) {
         if (chain.writableBytes() < length) {
-            throw new VirtioFaultException("a SCSI control request has " + chain.writableBytes()
-                    + " writable bytes, its answer takes " + length);
+            throw new VirtioFaultException("a SCSI control request has " + chain.writableBytes() + " writable bytes, but its response needs " + length);
         }
         return chain.writeFirst(answer, length);
     }

@@ -12,11 +12,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A virtio SCSI host, section 5.6, with one target that has one unit: a read-only CD on a {@link BlockBackend}, which
- * is closed with it. Nothing is ever told on its event queue, since the disc stays.
+ * A virtio SCSI controller (virtio 1.2, section 5.6) with a single read-only CD drive. The disc is a {@link
+ * BlockBackend}, which is closed with the device. The event queue is unused, because the disc never changes.
  */
 public final class ScsiDevice implements VirtioDevice {
-    /** The number of its kind. */
+    /** The virtio device id. */
     public static final int DEVICE_ID = 8;
 
     static final int QUEUE_SIZE = 128;
@@ -53,8 +53,7 @@ public final class ScsiDevice implements VirtioDevice {
     ScsiDevice(BlockBackend iso, String serial, LongSupplier clockNs) {
         long blocks = iso.sizeBytes() / CdPages.BLOCK_SIZE;
         if (blocks < 1) {
-            throw new IllegalArgumentException("a CD of " + iso.sizeBytes() + " bytes: it has at least "
-                    + CdPages.BLOCK_SIZE + "; is this an ISO image?");
+            throw new IllegalArgumentException("the CD image has only " + iso.sizeBytes() + " bytes, but needs at least " + CdPages.BLOCK_SIZE + ". Check that the file is an ISO image");
         }
         this.serial = new BlockSettings(serial, true).serial();
         this.clockNs = clockNs;
@@ -155,7 +154,7 @@ public final class ScsiDevice implements VirtioDevice {
         ScsiState state = ScsiState.parse(bytes);
         if (state.blocks() != cd.blocks()) {
             throw new IllegalArgumentException(
-                    "the state is of a CD of " + state.blocks() + " blocks, this one has " + cd.blocks());
+                    "the saved state is for a CD of " + state.blocks() + " blocks, but this CD has " + cd.blocks());
         }
         config.setSizes(state.senseSize(), state.cdbSize());
         cd.setAttention(state.attention());

@@ -2,7 +2,10 @@ package dev.stardust.hypervisor.virtio.scsi;
 
 import org.agrona.DirectBuffer;
 
-/** The 8 bytes by which a request names its unit, section 5.6.6.1: 1, target, LUN in the flat format, zeros. */
+/**
+ * Decodes the 8-byte logical unit address in a virtio-scsi request (virtio 1.2, section 5.6.6.1): the byte 1, the
+ * target, the LUN in flat format, and zeros.
+ */
 final class ScsiLun {
     static final int SIZE = 8;
 

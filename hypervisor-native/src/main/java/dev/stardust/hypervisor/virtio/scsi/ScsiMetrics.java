@@ -5,7 +5,7 @@ import dev.stardust.hypervisor.metrics.DeviceMetrics;
 import dev.stardust.hypervisor.metrics.LatencyRecorder;
 import java.util.Map;
 
-/** What a CD did, counted by the thread that serves it. */
+/** The counters and read latencies of a virtual CD drive, updated by the thread that serves it. */
 final class ScsiMetrics {
     private final Counter commands = new Counter();
     private final Counter reads = new Counter();

@@ -9,7 +9,8 @@ import java.nio.ByteOrder;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * One command on a request queue, section 5.6.6.1. One object serves one after the other and allocates nothing.
+ * Parses and executes a command from a virtio-scsi request queue (virtio 1.2, section 5.6.6.1). One object is reused
+ * for successive commands and does not allocate.
  *
  * <pre>
  *  readable                                       writable
@@ -58,8 +59,7 @@ final class ScsiRequest {
         int responseSize = SENSE_OFFSET + senseSize;
         chain.readFirst(header, headerSize);
         if (chain.writableBytes() < responseSize) {
-            throw new VirtioFaultException("a SCSI command has " + chain.writableBytes()
-                    + " writable bytes, its response alone takes " + responseSize);
+            throw new VirtioFaultException("a SCSI command has " + chain.writableBytes() + " writable bytes, but its response alone needs " + responseSize);
         }
         response.setMemory(0, responseSize, (byte) 0);
         failure = null;

@@ -1,6 +1,6 @@
 package dev.stardust.hypervisor.virtio.scsi;
 
-/** Response codes of the transport, sections 5.6.6.1 and 5.6.6.2. */
+/** The virtio-scsi response codes (virtio 1.2, sections 5.6.6.1 and 5.6.6.2). */
 final class ScsiResponse {
     static final int OK = 0;
     static final int OVERRUN = 1;

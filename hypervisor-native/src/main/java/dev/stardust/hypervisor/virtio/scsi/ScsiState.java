@@ -4,12 +4,12 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * What a SCSI CD saves; the layout is in {@code docs/internals/formats-virtio.md}.
+ * The saved state of a SCSI CD drive. The format is in {@code docs/internals/formats-virtio.md}.
  *
- * @param cdbSize bytes of a CDB, as the driver chose
- * @param senseSize bytes of sense data, as the driver chose
- * @param attention what the next command is to be told, a {@link Sense}
- * @param blocks size of the disc
+ * @param cdbSize the CDB size in bytes that the driver selected
+ * @param senseSize the sense data size in bytes that the driver selected
+ * @param attention the pending unit attention, a {@link Sense} value
+ * @param blocks the disc size in blocks
  */
 record ScsiState(int cdbSize, int senseSize, int attention, long blocks) {
     private static final int VERSION = 1;
@@ -28,14 +28,14 @@ record ScsiState(int cdbSize, int senseSize, int attention, long blocks) {
 
     static ScsiState parse(byte[] bytes) {
         ByteBuffer in = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
-        require(bytes.length >= Integer.BYTES, "it has " + bytes.length + " bytes");
+        require(bytes.length >= Integer.BYTES, "it has an invalid length of " + bytes.length + " bytes");
         int version = in.getInt();
-        require(version == VERSION, "its version is " + version + ", this program knows " + VERSION);
-        require(bytes.length == SIZE, "it has " + bytes.length + " bytes");
+        require(version == VERSION, "its version is " + version + ", but this Stardust release supports only version " + VERSION);
+        require(bytes.length == SIZE, "it has an invalid length of " + bytes.length + " bytes");
         ScsiState state = new ScsiState(in.getInt(), in.getInt(), in.getInt(), in.getLong());
-        require(ScsiConfig.allows(state.senseSize, state.cdbSize), "its sizes are " + state);
+        require(ScsiConfig.allows(state.senseSize, state.cdbSize), "its sizes are invalid: " + state);
         boolean known = state.attention == Sense.NONE || state.attention == Sense.POWER_ON_OR_RESET;
-        require(known, "its attention is " + state.attention);
+        require(known, "its unit attention code " + state.attention + " is invalid");
         return state;
     }
 

@@ -2,7 +2,10 @@ package dev.stardust.hypervisor.virtio.scsi;
 
 import org.agrona.MutableDirectBuffer;
 
-/** Why a command failed (SPC-4 section 4.5): sense key, additional code and its qualifier in one number. */
+/**
+ * SCSI sense codes, which report why a command failed (SPC-4, section 4.5). Each value packs the sense key, the
+ * additional sense code and its qualifier.
+ */
 final class Sense {
     static final int NONE = 0;
     static final int UNRECOVERED_READ_ERROR = 0x03_11_00;

@@ -3,7 +3,7 @@ package dev.stardust.hypervisor.virtio.vsock;
 import dev.stardust.hypervisor.libc.UnixSocket;
 import org.agrona.UnsafeApi;
 
-/** Bytes on their way to a host program that does not take them yet: a ring in native memory of its owner's. */
+/** A ring buffer for vsock data that a host program has not read yet. The caller owns its native memory. */
 final class ByteRing {
     private final long address;
     private final int capacity;

@@ -3,8 +3,8 @@ package dev.stardust.hypervisor.virtio.vsock;
 import org.agrona.DirectBuffer;
 
 /**
- * What a host program says first, to reach a port of the guest: {@code CONNECT <port>\n}, the port in decimal, as
- * Firecracker's {@code docs/vsock.md} has it. What follows the line belongs to the guest.
+ * Parses the line {@code CONNECT <port>\n} that a host program sends to reach a vsock port of the guest. The port is
+ * decimal, as in Firecracker's {@code docs/vsock.md}. All later data is forwarded to the guest.
  */
 final class ConnectLine {
     /** Bytes of the longest line. */

@@ -4,8 +4,8 @@ import dev.stardust.hypervisor.libc.MappedMemory;
 import org.agrona.collections.Long2ObjectHashMap;
 
 /**
- * A fixed number of places for connections, and whose turn it is to send to the guest. The last place given back is the
- * next one taken, so that few buffers are ever touched.
+ * A fixed-size table of vsock connections, with a round-robin queue of those that have data for the guest. The most
+ * recently freed slot is reused first, which keeps the resident memory small.
  */
 final class ConnectionTable implements AutoCloseable {
     private final MappedMemory buffers;

@@ -14,9 +14,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The host's side, by Firecracker's convention ({@code docs/vsock.md} there): host programs connect to a unix socket
- * {@code PATH} and say {@code CONNECT <port>}, the guest reaches port P of the host at the unix socket {@code PATH_P}.
- * All sockets are in one epoll instance. Nothing here waits for anybody.
+ * The host side of the vsock device, following Firecracker's {@code docs/vsock.md}. Host programs connect to the Unix
+ * socket {@code PATH} and send {@code CONNECT <port>}. A guest connection to host port P goes to the Unix socket {@code
+ * PATH_P}. All sockets are non-blocking and share one epoll instance.
  */
 final class HostSockets implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HostSockets.class);

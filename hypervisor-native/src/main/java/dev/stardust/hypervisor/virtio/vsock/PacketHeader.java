@@ -5,7 +5,8 @@ import java.nio.ByteOrder;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * The header of a packet, section 5.10.6 and {@code linux/virtio_vsock.h}; one object for one packet after the other.
+ * Reads and writes a vsock packet header (virtio 1.2, section 5.10.6, and {@code linux/virtio_vsock.h}). One object is
+ * reused for successive packets.
  *
  * <pre>
  *  0          8          16     20     24     28     30   32     36     40     44

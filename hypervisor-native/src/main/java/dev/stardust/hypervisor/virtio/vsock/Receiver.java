@@ -4,7 +4,10 @@ import dev.stardust.hypervisor.virtio.DescriptorChain;
 import dev.stardust.hypervisor.virtio.DeviceQueue;
 import dev.stardust.hypervisor.virtio.VirtioFaultException;
 
-/** Fills the guest's buffers with packets for it: resets first, then one of each connection in turn. */
+/**
+ * Fills the guest's vsock receive buffers. It sends pending resets first, and then one packet per connection,
+ * round-robin.
+ */
 final class Receiver {
     private final long guestCid;
     private final ConnectionTable table;
@@ -27,8 +30,7 @@ final class Receiver {
                 return;
             }
             if (chain.writableBytes() <= PacketHeader.SIZE) {
-                throw new VirtioFaultException("a buffer for packets has " + chain.writableBytes()
-                        + " writable bytes, a header alone takes " + PacketHeader.SIZE);
+                throw new VirtioFaultException("a vsock receive buffer has " + chain.writableBytes() + " writable bytes, but the packet header alone needs " + PacketHeader.SIZE);
             }
             int written = write(chain);
             if (written == 0) {

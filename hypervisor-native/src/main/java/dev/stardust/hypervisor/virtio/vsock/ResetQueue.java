@@ -1,8 +1,9 @@
 package dev.stardust.hypervisor.virtio.vsock;
 
 /**
- * RST packets that answer packets of no connection. It is bounded: while it is full, nothing is taken from the guest
- * (section 5.10.6.1, which asks for such a store so that two full queues do not wait for each other).
+ * A bounded queue of vsock RST replies to packets that belong to no connection. While it is full, the device accepts no
+ * packets from the guest. Virtio 1.2, section 5.10.6.1, requires such a buffer so that two full virtqueues cannot
+ * deadlock.
  */
 final class ResetQueue {
     private static final int CAPACITY = 256;

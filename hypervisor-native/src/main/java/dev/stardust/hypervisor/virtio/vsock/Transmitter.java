@@ -3,7 +3,10 @@ package dev.stardust.hypervisor.virtio.vsock;
 import dev.stardust.hypervisor.virtio.DescriptorChain;
 import dev.stardust.hypervisor.virtio.DeviceQueue;
 
-/** Takes the guest's packets. Whatever they say, they change no more than the guest's own connections. */
+/**
+ * Processes the vsock packets that the guest sends. Even a malformed packet can affect only that guest's own
+ * connections.
+ */
 final class Transmitter {
     private final long guestCid;
     private final ConnectionTable table;

@@ -6,8 +6,9 @@ import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.virtio.DescriptorChain;
 
 /**
- * One place for a connection between a port of the guest and a host program's socket; used for one connection after the
- * other. Credit, section 5.10.6.3: each side sends only what the other has room for, and tells how much it took.
+ * A reusable slot for one vsock connection between a guest port and a host program's socket. It implements credit-based
+ * flow control (virtio 1.2, section 5.10.6.3): each side sends only as much as the other can buffer, and reports how
+ * much it has consumed.
  */
 final class VsockConnection {
     /** Bytes that the guest may send ahead of the host program, which are all that a connection holds. */

@@ -12,11 +12,11 @@ import java.util.List;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * A virtio socket device, section 5.10, for stream sockets between the guest and programs of this host, which it reaches
- * as {@link HostSockets} says. It holds at most {@link VsockConnection#WINDOW_BYTES} a connection, whatever guest and host
- * programs do. Connections do not survive a save: a restored guest is told that they are reset, and keeps its listeners.
+ * A virtio socket (vsock) device (virtio 1.2, section 5.10) for stream connections between the guest and host programs.
+ * {@link HostSockets} describes the host side. The device buffers at most {@link VsockConnection#WINDOW_BYTES} per
+ * connection. Connections do not survive a save: a restored guest gets a reset event and keeps its listening sockets.
  *
- * <p>Everything happens under the transport's lock. It is closed after its transport.
+ * <p>All work runs under the transport's lock. Close the device after its transport.
  */
 public final class VsockDevice implements VirtioDevice, AutoCloseable {
     /** The lowest number that a guest can have. */
@@ -69,7 +69,7 @@ public final class VsockDevice implements VirtioDevice, AutoCloseable {
     VsockDevice(long guestCid, Path path, int maxConnections) {
         if (guestCid < FIRST_GUEST_CID || guestCid > LAST_GUEST_CID) {
             throw new IllegalArgumentException(
-                    "a guest's vsock number is " + FIRST_GUEST_CID + " to " + LAST_GUEST_CID + ", not " + guestCid);
+                    "a guest's vsock context id (CID) must be " + FIRST_GUEST_CID + " to " + LAST_GUEST_CID + ", not " + guestCid);
         }
         this.guestCid = guestCid;
         event.putInt(0, TRANSPORT_RESET, ByteOrder.LITTLE_ENDIAN);
@@ -191,7 +191,7 @@ public final class VsockDevice implements VirtioDevice, AutoCloseable {
     @Override
     public void restore(byte[] state) {
         if (state.length != 0) {
-            throw new IllegalArgumentException("the state has " + state.length + " bytes of a socket device, not 0");
+            throw new IllegalArgumentException("the saved state of a vsock device must be empty, but has " + state.length + " bytes");
         }
         resetUntold = true;
     }

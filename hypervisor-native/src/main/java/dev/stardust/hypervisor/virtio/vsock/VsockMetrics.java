@@ -4,7 +4,7 @@ import dev.stardust.hypervisor.metrics.Counter;
 import dev.stardust.hypervisor.metrics.DeviceMetrics;
 import java.util.Map;
 
-/** What a socket device did, counted by the thread that serves it. */
+/** The connection and traffic counters of a vsock device, updated by the thread that serves it. */
 final class VsockMetrics {
     final Counter opened = new Counter();
     final Counter refused = new Counter();
