@@ -81,10 +81,10 @@ class BiosBootTest {
     @Test
     void whatABiosDoesNotTakeIsRefused() throws Exception {
         Path path = rom(64 << 10);
-        assertRefused("no initrd and no command line", () -> load(spec(path, null, "quiet")));
-        assertRefused("no initrd and no command line", () -> load(spec(path, path, "")));
+        assertRefused("no initrd or kernel command line", () -> load(spec(path, null, "quiet")));
+        assertRefused("no initrd or kernel command line", () -> load(spec(path, path, "")));
         assertRefused(
-                "takes no modules",
+                "cannot load modules",
                 () -> load(new BootSpec(path, null, "", Protocol.BIOS, List.of(new BootModule(path, "")))));
         try (GuestMemory small = GuestMemory.create(1 << 20)) {
             assertRefused(

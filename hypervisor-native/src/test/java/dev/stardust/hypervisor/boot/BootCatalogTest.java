@@ -94,7 +94,7 @@ class BootCatalogTest {
         "31, 0x55, without a validation entry",
         "1, 1, wrong checksum",
         "28, 1, wrong checksum",
-        "32, 0x77, an entry that begins with 0x77",
+        "32, 0x77, an entry begins with 0x77",
         "67, 2, beyond its end",
     })
     void damagedCatalogIsRefusedInWords(int offset, String value, String told) {
@@ -110,7 +110,7 @@ class BootCatalogTest {
                 .add(0x91, 0, 1)
                 .add(0x88, 0x20)
                 .add(0x88);
-        assertTrue(refusal().contains("without the extension"), this::refusal);
+        assertTrue(refusal().contains("extension entry is missing"), this::refusal);
     }
 
     @Test
@@ -132,7 +132,7 @@ class BootCatalogTest {
         "0x88, 4, 1, 21, an emulated hard disk",
         "0x88, 9, 1, 21, an emulated unknown",
         "0, 0, 1, 21, marked as not bootable",
-        "0x88, 0, 0, 21, of no sectors",
+        "0x88, 0, 0, 21, empty boot entry",
         "0x88, 0, 4, 24, beyond its end",
         "0x88, 0, 5, 23, beyond its end",
     })

@@ -62,7 +62,7 @@ class BootLoaderTest {
     @Test
     void otherFilesAreRefusedWithWhatIsTaken() {
         for (byte[] bad : new byte[][] {new byte[0], {0x1f, (byte) 0x8b, 8, 0}, new byte[4096]}) {
-            assertRefused(bad, Protocol.AUTO, "a Linux bzImage (vmlinuz) or a 64-bit ELF file");
+            assertRefused(bad, Protocol.AUTO, "a Linux bzImage (vmlinuz), a 64-bit ELF file");
         }
     }
 

@@ -85,20 +85,20 @@ class BzImageTest {
         "0x206, 2, 0x20b, boot protocol 2.11",
         "0x236, 2, 0x2a, no 64-bit entry",
         "0x211, 1, 0, zImage",
-        "0x201, 1, 0x65, setup header of a wrong size",
-        "0x201, 1, 0x8f, setup header of a wrong size",
-        "0x1f1, 1, 3, cut short",
+        "0x201, 1, 0x65, setup header with an invalid size",
+        "0x201, 1, 0x8f, setup header with an invalid size",
+        "0x1f1, 1, 3, is truncated",
         "0x1f1, 1, 255, cut short",
         "0x230, 4, 0, alignment of 0 bytes",
         "0x230, 4, 0x300000, alignment of",
         "0x230, 4, 0x800, alignment of",
-        "0x258, 8, 0xfffff, kernels load from 0x100000",
-        "0x258, 8, 0x100000000, kernels load from",
-        "0x258, 8, -1, kernels load from",
+        "0x258, 8, 0xfffff, kernels must load between 0x100000",
+        "0x258, 8, 0x100000000, kernels must load between",
+        "0x258, 8, -1, kernels must load between",
         "0x258, 8, 0x2000000, only 32 MiB",
         "0x260, 4, 0x1000001, up to 33 MiB to start",
         "0x260, 4, -1, only 32 MiB",
-        "0x238, 4, 4, takes at most 4",
+        "0x238, 4, 4, accepts at most 4",
         "0x22c, 4, 0x12fffff, does not fit above the kernel, which ends at 19 MiB",
     })
     void badFieldIsRefusedInWords(String offset, int width, String value, String told) throws Exception {
@@ -137,7 +137,7 @@ class BzImageTest {
         Files.write(initrd, new byte[1], StandardOpenOption.APPEND);
         assertTrue(assertThrows(BootException.class, () -> load(image, initrd))
                 .getMessage()
-                .contains("give it more"));
+                .contains("Give it more"));
         Files.write(initrd, new byte[0]);
         assertTrue(assertThrows(BootException.class, () -> load(image, initrd))
                 .getMessage()

@@ -93,10 +93,10 @@ class Elf64Test {
         byte[] elf = TestElf.of(0x100000, new byte[] {1, 2, 3}, 0x2000);
         byte[] notes = TestElf.note("Xen", 18, new byte[4]);
         notes[4] = 5;
-        assertRefused(TestElf.withNotes(elf, notes), "note that reaches out");
+        assertRefused(TestElf.withNotes(elf, notes), "note that extends beyond");
         notes[4] = -1;
         notes[7] = -1;
-        assertRefused(TestElf.withNotes(elf, notes), "note that reaches out");
+        assertRefused(TestElf.withNotes(elf, notes), "note that extends beyond");
     }
 
     @Property(tries = 2000, seed = "1")
@@ -124,7 +124,7 @@ class Elf64Test {
             Files.write(path, new byte[TestElf.CODE_OFFSET + 1]);
             assertTrue(assertThrows(BootException.class, () -> elf.copyTo(memory))
                     .getMessage()
-                    .contains("is cut short"));
+                    .contains("is truncated"));
         }
     }
 

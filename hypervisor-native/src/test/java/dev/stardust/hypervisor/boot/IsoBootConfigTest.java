@@ -152,11 +152,11 @@ class IsoBootConfigTest {
             assertNull(config.extract(iso, rescue, target).initrd());
             String text =
                     assertThrows(BootException.class, () -> config.choose("4")).getMessage();
-            assertEquals("/isolinux/isolinux.cfg has no entry 4; it has 1 (Live system), 2 (rescue), 3 (broken)", text);
+            assertEquals("/isolinux/isolinux.cfg has no entry 4. Available entries: 1 (Live system), 2 (rescue), 3 (broken)", text);
             Path other = Files.createDirectory(dir.resolve("other"));
             text = assertThrows(BootException.class, () -> config.extract(iso, config.choose("broken"), other))
                     .getMessage();
-            assertTrue(text.contains("no file /live/none, which its /isolinux/isolinux.cfg names"), text);
+            assertTrue(text.contains("no file /live/none, although its boot configuration /isolinux/isolinux.cfg refers to it"), text);
         }
     }
 

@@ -172,7 +172,7 @@ class IsoImageTest {
         IsoFile file = TestIso.image(all).file("/many/file-number-299");
         long start = file.extents().get(0).offset();
         IsoImage cut = TestIso.image(Arrays.copyOf(all, (int) start));
-        assertTrue(refusal(cut, "/many/file-number-299").contains("is the file complete?"));
+        assertTrue(refusal(cut, "/many/file-number-299").contains("is truncated or damaged"));
     }
 
     @Test

@@ -161,14 +161,14 @@ class MultibootBootTest {
     void whatDoesNotFitIsRefusedInWords() throws Exception {
         Path kernel = build("multiboot1", "-m32", "-DFLAGS=3");
         BootModule large = module("large", "x".repeat(3 << 20), "");
-        assertTrue(refusal(kernel, "", large).contains("does not fit beside the kernel; the machine has 4 MiB"));
+        assertTrue(refusal(kernel, "", large).contains("does not fit beside the kernel. The VM has 4 MiB"));
         assertTrue(refusal(kernel, "", module("empty", "", "")).contains("is empty"));
         assertTrue(refusal(kernel, "\u00e4").contains("not printable ASCII"));
         assertTrue(refusal(kernel, "", module("m", "m", "\n")).contains("not printable ASCII"));
         assertTrue(refusal(module("none", "x".repeat(9000), "").path(), "").contains("has no Multiboot header"));
         byte[] high = TestMultiboot.version1(1 << 16, 0x800040, 0x800000, 0, 0, 0x800000);
         Path file = Files.write(dir.resolve("high"), high);
-        assertTrue(refusal(file, "").contains("takes memory from 0x800000 to 0x801000"));
+        assertTrue(refusal(file, "").contains("needs memory from 0x800000 to 0x801000"));
     }
 
     @Test
@@ -180,12 +180,12 @@ class MultibootBootTest {
         BootSpec withInitrd = new BootSpec(kernel, kernel, "", Protocol.AUTO);
         assertTrue(assertThrows(BootException.class, () -> BootLoader.load(withInitrd, target))
                 .getMessage()
-                .contains("takes modules, not an initrd"));
+                .contains("accepts modules but no initrd"));
         BootSpec noHeader =
                 new BootSpec(module("bare", "x", "").path(), null, "", Protocol.AUTO, List.of(module("m", "m", "")));
         assertTrue(assertThrows(BootException.class, () -> BootLoader.load(noHeader, target))
                 .getMessage()
-                .contains("takes no modules"));
+                .contains("cannot load modules"));
     }
 
     private String refusal(Path kernel, String commandLine, BootModule... modules) {

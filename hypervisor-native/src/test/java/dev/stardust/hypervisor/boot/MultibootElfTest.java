@@ -100,7 +100,7 @@ class MultibootElfTest {
         "52, 4, 3, dynamically linked",
         "56, 4, 0x201, outside the file",
         "56, 4, -1, outside the file",
-        "64, 4, 0xfffff, kernels load at 0x100000",
+        "64, 4, 0xfffff, kernels must load at 0x100000",
         "64, 4, 0x100001, overlap",
         "68, 4, 0x101, outside the file",
         "72, 4, 0xff, larger in the file than in memory",
@@ -126,7 +126,7 @@ class MultibootElfTest {
         file[64 + 56] = 6;
         assertTrue(assertThrows(BootException.class, () -> parse(file))
                 .getMessage()
-                .contains("has nothing to load"));
+                .contains("has no loadable segment"));
     }
 
     @ParameterizedTest

@@ -130,8 +130,8 @@ class MultibootHeaderTest {
         "4, 1, a console",
         "5, 640, a framebuffer",
         "7, 0, EFI boot services",
-        "8, 0x200010, to be entered by EFI",
-        "9, 0x200010, to be entered by EFI",
+        "8, 0x200010, an EFI entry",
+        "9, 0x200010, an EFI entry",
         "11, 0, header tag 11",
         "0x7777, 0, header tag 30583",
     })
@@ -190,16 +190,16 @@ class MultibootHeaderTest {
 
     @ParameterizedTest
     @CsvSource({
-        "0x1fffbf, 0x200000, 0, 0, 0x200010, from after the header",
-        "0x200040, 0x1fffff, 0, 0, 0x200010, from before the file",
+        "0x1fffbf, 0x200000, 0, 0, 0x200010, after the header",
+        "0x200040, 0x1fffff, 0, 0, 0x200010, before the file",
         "0x200040, 0x200000, 0x201001, 0, 0x200010, outside the file",
         "0x200040, 0x200000, 0x1fffff, 0, 0x200010, outside the file",
         "0x200040, 0x200000, 0, 0x200fff, 0x200010, larger in the file than in memory",
         "0x200040, 0x200000, 0, 0, 0x201000, entry 0x201000 outside",
         "0x200040, 0x200000, 0, 0, 0x1fffff, entry 0x1fffff outside",
-        "0xff040, 0xff000, 0, 0, 0xff000, kernels load at 0x100000 or above",
+        "0xff040, 0xff000, 0, 0, 0xff000, kernels must load at 0x100000 or above",
         "0xfffff840, 0xfffff800, 0, 0, 0xfffff800, end below 4 GiB",
-        "0x20, 0xffffffff, 0, 0, 0, kernels load at",
+        "0x20, 0xffffffff, 0, 0, 0, kernels must load at",
     })
     void badAddressesAreRefusedInWords(
             String header, String load, String loadEnd, String bssEnd, String entry, String told) {

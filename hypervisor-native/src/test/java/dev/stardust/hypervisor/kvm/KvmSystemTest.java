@@ -28,7 +28,7 @@ class KvmSystemTest {
         Path device = dir.resolve("kvm");
         KvmException e = assertThrows(KvmException.class, () -> KvmDevice.open(device));
         assertEquals(Errno.ENOENT, e.errno());
-        assertTrue(e.getMessage().contains(device + ": it is not there")
+        assertTrue(e.getMessage().contains(device + ": the device does not exist")
                 && e.getMessage().contains("modprobe"));
     }
 

@@ -83,8 +83,8 @@ class MsrRestoreTest {
     void whatItMayNeedIsNamed() {
         Vcpu vcpu = new Vcpu(Map.of(0x174, 0L, 0x1a0, 5L), 0x1a0);
         assertTrue(refusal(vcpu, saved(0x174, 1, 0xda0, 3))
-                .contains("MSR 0xda0 = 0x3 of the saved guest, which it does not"));
-        assertTrue(refusal(vcpu, saved(0x1a0, 6)).endsWith("does not take MSR 0x1a0 = 0x6 of the saved guest"));
+                .contains("MSR 0xda0 = 0x3 of the saved guest, because it does not support"));
+        assertTrue(refusal(vcpu, saved(0x1a0, 6)).endsWith("rejects the CPU register MSR 0x1a0 = 0x6 of the saved guest"));
     }
 
     private static String refusal(Vcpu vcpu, UnsafeBuffer msrs) {

@@ -33,7 +33,7 @@ class LibcTest {
     void failedCallNamesOperationAndError() {
         NativeException e = assertThrows(NativeException.class, () -> Libc.open("/no/such/file", OpenFlags.READ_ONLY));
         assertEquals(Errno.ENOENT, e.errno());
-        assertEquals("open /no/such/file failed: ENOENT, no such file or folder", e.getMessage());
+        assertEquals("open /no/such/file failed: ENOENT, no such file or directory", e.getMessage());
     }
 
     @Test

@@ -80,7 +80,7 @@ class UnixSocketTest {
         assertThrows(IllegalArgumentException.class, () -> UnixAddress.of(""));
         assertThrows(IllegalArgumentException.class, () -> UnixAddress.of("x".repeat(108)));
         Exception e = assertThrows(IllegalArgumentException.class, () -> UnixAddress.numbered("x".repeat(98)));
-        assertTrue(e.getMessage().endsWith("has 98 bytes; it may have 1 to 97: use a shorter folder"));
+        assertTrue(e.getMessage().endsWith("has 98 bytes, but must have 1 to 97. Use a directory with a shorter path"));
     }
 
     @Test

@@ -136,6 +136,6 @@ class BiosMachineTest {
         start(SEABIOS, List.of(), null);
         get(machine.pause());
         ExecutionException e = assertThrows(ExecutionException.class, () -> get(machine.saveState()));
-        assertTrue(e.getMessage().contains("a BIOS started it"), e::getMessage);
+        assertTrue(e.getMessage().contains("booted from a BIOS"), e::getMessage);
     }
 }

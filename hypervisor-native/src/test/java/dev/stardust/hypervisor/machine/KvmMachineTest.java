@@ -230,7 +230,7 @@ class KvmMachineTest {
         machine.stopDirtyLog();
         assertTrue(assertThrows(MachineException.class, () -> machine.collectDirty(dirty))
                 .getMessage()
-                .contains("not being logged"));
+                .contains("tracking has not been started"));
     }
 
     @Test
@@ -340,7 +340,7 @@ class KvmMachineTest {
         Path log = dir.resolve("serial.log");
         MachineSpec good = MachineSpec.of("a", 8, log);
         assertRefused(MachineSpec.of("a", 0, log), "0 MiB");
-        assertRefused(MachineSpec.of("a", (4 << 20) + 1, log), "4194305 MiB of memory; it takes 1 to 4194304");
+        assertRefused(MachineSpec.of("a", (4 << 20) + 1, log), "must be 1 to 4194304 MiB, not 4194305 MiB");
         assertRefused(good.withCpus(0, CpuTemplate.HOST), "0 vCPUs");
         assertRefused(good.withCpus(33, CpuTemplate.HOST), "33 vCPUs");
         assertRefused(MachineSpec.of("", 8, log), "name");
@@ -355,7 +355,7 @@ class KvmMachineTest {
         Path kernel = dir.resolve("large.elf");
         Files.write(kernel, TestElf.of(0x10_0000, new byte[4], 8 << 20));
         MachineSpec spec = MachineSpec.of("a", 8, dir.resolve("serial.log"));
-        assertRefused(spec.withBoot(BootSpec.of(kernel, "")), "memory has only 8 MiB");
+        assertRefused(spec.withBoot(BootSpec.of(kernel, "")), "the VM has only 8 MiB");
         Path small = TestGuests.build("hello", dir);
         assertRefused(spec.withBoot(BootSpec.of(small, "x".repeat(2048))), "command line");
         assertRefused(spec.withBoot(BootSpec.of(small, "a\nb")), "printable ASCII");

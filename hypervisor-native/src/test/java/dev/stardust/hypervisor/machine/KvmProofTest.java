@@ -64,9 +64,9 @@ class KvmProofTest {
     @ParameterizedTest
     @CsvSource({
         "exec sleep 30, timed out after 1 s",
-        "kill -ABRT $$, ended with code 134",
-        "echo true true; exit 3, ended with code 3",
-        "true, ended with code 0",
+        "kill -ABRT $$, exited with code 134",
+        "echo true true; exit 3, exited with code 3",
+        "true, exited with code 0",
     })
     void aKvmThatHangsOrEndsTheProcessIsNotUsed(String script, String why) {
         KvmSupport found = answer(script);

@@ -108,7 +108,7 @@ class RateLimiterTest {
         assertThrows(IllegalArgumentException.class, () -> new Rate(1, 0, 0));
         assertThrows(IllegalArgumentException.class, () -> new Rate(1, 1, -1));
         Exception e = assertThrows(IllegalArgumentException.class, () -> new Rate(2, 172_801, 0));
-        assertEquals("a burst of 172801 with 2 per second: give 1 to what comes in a day, 172800", e.getMessage());
+        assertEquals("invalid burst of 172801 for a rate limit of 2 per second: use 1 to 172800 (one day at that rate)", e.getMessage());
     }
 
     /** Never more than burst and rate allow, but for the last request; and waiting as told is always enough. */

@@ -232,7 +232,7 @@ class MmioTransportTest {
     void availableIndexThatRunsAheadFaults() {
         guest.start();
         memory.putU16(TestGuest.AVAILABLE + 2, 1000);
-        assertFaults(0, "ahead of the 0 that was served");
+        assertFaults(0, "ahead of the device's index 0");
     }
 
     @Test
@@ -408,7 +408,7 @@ class MmioTransportTest {
         try (TestGuest other = new TestGuest(new BlockDevice(new HeapDisk(4096), settings), memory)) {
             Exception e = assertThrows(
                     IllegalArgumentException.class, () -> other.transport().restore(state));
-            assertTrue(e.getMessage().contains("of device 2 with 1 queues, this one has 2"), e.getMessage());
+            assertTrue(e.getMessage().contains("for device type 2 with 1 queues, but this device is of type 2 with 2 queues"), e.getMessage());
         }
     }
 

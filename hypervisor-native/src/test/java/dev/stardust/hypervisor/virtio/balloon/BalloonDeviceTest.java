@@ -83,7 +83,7 @@ class BalloonDeviceTest {
         guest.mark(1000);
         guest.give(INFLATE, 1000, PAGES);
         assertEquals(
-                List.of("virtio device 5 stopped until its driver resets it: queue 0: the balloon is given page "
+                List.of("virtio device 5 stopped until its driver resets it: queue 0: the balloon driver released page "
                         + PAGES + ", which is not in RAM"),
                 guest.driver.faults());
         assertTrue((guest.driver.readRegister(STATUS) & NEEDS_RESET) != 0);

@@ -24,7 +24,7 @@ class BalloonStateTest {
     void balloonOfMoreThanTheMachineHasIsRefused() {
         byte[] state = new BalloonState(257, 0, 0).toBytes();
         Exception e = assertThrows(IllegalArgumentException.class, () -> BalloonState.parse(state, 256));
-        assertEquals("its balloon is to hold 257 pages, this machine has 256", e.getMessage());
+        assertEquals("the saved balloon target is 257 pages, but this VM has only 256", e.getMessage());
         byte[] huge = new BalloonState(-1, 0, 0).toBytes();
         assertThrows(IllegalArgumentException.class, () -> BalloonState.parse(huge, 256));
     }
@@ -33,7 +33,7 @@ class BalloonStateTest {
     void stateOfAnotherVersionOrLengthIsRefused() {
         byte[] newer = HexFormat.of().parseHex(GOLDEN.replaceFirst("01", "02"));
         Exception e = assertThrows(IllegalArgumentException.class, () -> BalloonState.parse(newer, 256));
-        assertEquals("the state of a balloon has version 2, this program knows 1", e.getMessage());
+        assertEquals("the saved balloon state has version 2, but this Stardust release supports only version 1", e.getMessage());
         for (int length = 0; length < 2 * BalloonState.SIZE; length++) {
             byte[] cut = Arrays.copyOf(HexFormat.of().parseHex(GOLDEN), length);
             if (length != BalloonState.SIZE) {

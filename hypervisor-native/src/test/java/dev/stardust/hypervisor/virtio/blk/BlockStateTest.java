@@ -35,7 +35,7 @@ class BlockStateTest {
         Exception e = assertThrows(
                 IllegalArgumentException.class, () -> BlockState.parse(hex("03000000 01000000 8000000000000000 00")));
         assertEquals(
-                "the saved state of a disk cannot be read: its version is 3, this program knows 1 and 2",
+                "the saved state of a disk cannot be read: its version is 3, but this Stardust release supports only versions 1 and 2",
                 e.getMessage());
         assertThrows(IllegalArgumentException.class, () -> BlockState.parse(hex("02000000 02000000 8000000000000000")));
     }
@@ -77,7 +77,7 @@ class BlockStateTest {
                     IllegalArgumentException.class,
                     () -> other.driver.transport().restore(state));
             assertEquals(
-                    "cannot restore virtio device 2: the state is of a disk of 256 sectors, this one has 128",
+                    "cannot restore virtio device 2: the saved state is for a disk of 256 sectors, but this disk has 128",
                     e.getMessage());
             other.disk.resize(2 * BlockGuest.DISK_BYTES);
             other.device.resized();

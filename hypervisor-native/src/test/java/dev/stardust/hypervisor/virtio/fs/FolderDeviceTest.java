@@ -162,7 +162,7 @@ class FolderDeviceTest {
                 Thread.sleep(5);
             }
             assertTrue(
-                    guest.faults().get(0).contains("the program that serves the folder is lost"),
+                    guest.faults().get(0).contains("the process that serves the host directory failed"),
                     guest.faults()::toString);
             worker.detach(guest.transport());
         } finally {

@@ -183,7 +183,7 @@ class VhostUserTest {
                         user.begin(0, memory);
                     }
                 });
-                assertTrue(refused.getMessage().contains(answers == 99 ? "refused" : "is none"), refused::getMessage);
+                assertTrue(refused.getMessage().contains(answers == 99 ? "refused" : "invalid reply"), refused::getMessage);
                 while (program.heard.take().request() >= 0) {
                     // It also hears of the end.
                 }

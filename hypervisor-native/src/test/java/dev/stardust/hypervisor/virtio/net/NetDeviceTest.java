@@ -220,7 +220,7 @@ class NetDeviceTest {
         guest.serve(RECEIVE);
         assertEquals(
                 List.of("virtio device 1 stopped until its driver resets it: queue 0:"
-                        + " receive buffers changed while they were filled"),
+                        + " the driver changed its receive buffers while the device was filling them"),
                 guest.faults());
         assertEquals(0, guest.usedIndex(RECEIVE), "nothing of the frame is shown");
         assertEquals(0, memory.getU8(DATA + 16), "nothing is written behind the buffer as it is now");
@@ -471,7 +471,7 @@ class NetDeviceTest {
                 TestGuest other = new TestGuest(there, memory)) {
             Exception e = assertThrows(
                     IllegalArgumentException.class, () -> other.transport().restore(state));
-            assertTrue(e.getMessage().contains("an MTU of 1500, this one has 9000"), e.getMessage());
+            assertTrue(e.getMessage().contains("an MTU of 1500, but this device has 9000"), e.getMessage());
         }
     }
 

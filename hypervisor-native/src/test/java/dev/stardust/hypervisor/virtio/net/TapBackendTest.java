@@ -229,7 +229,7 @@ class TapBackendTest {
     void whatCannotBeOpenedIsNamed() {
         NativeException absent =
                 assertThrows(NativeException.class, () -> namespace.call(() -> TapBackend.open("nothing")));
-        assertEquals("open of tap nothing failed: ENODEV, no such device", absent.getMessage());
+        assertEquals("opening TAP interface nothing failed: ENODEV, no such device", absent.getMessage());
         assertThrows(IllegalArgumentException.class, () -> TapBackend.open("a-name-too-long-"));
         NativeException wrong = assertThrows(NativeException.class, () -> namespace.call(() -> TapBackend.open("br0")));
         assertEquals(Errno.EINVAL, wrong.errno());

@@ -129,7 +129,7 @@ class ScsiDeviceTest {
     void responseTooShortFaults() {
         guest.driver.descriptor(2, 1, ScsiGuest.RESPONSE, 107, TestGuest.WRITE, 0);
         guest.driver.submit(2, 0);
-        assertFaults("107 writable bytes, its response alone takes 108");
+        assertFaults("107 writable bytes, but its response alone needs 108");
     }
 
     @Test
@@ -187,13 +187,13 @@ class ScsiDeviceTest {
     @Test
     void unknownControlRequestFaults() {
         control("03000000" + "00".repeat(20), 1);
-        assertFaults("a SCSI control request of type 3");
+        assertFaults("a SCSI control request has the unknown type 3");
     }
 
     @Test
     void controlRequestWithoutRoomForItsAnswerFaults() {
         control("01000000" + ScsiGuest.UNIT + "00000000", 4);
-        assertFaults("4 writable bytes, its answer takes 5");
+        assertFaults("4 writable bytes, but its response needs 5");
     }
 
     @Test
@@ -217,7 +217,7 @@ class ScsiDeviceTest {
     @Test
     void impossibleDiscsAreRefused() {
         Exception e = assertThrows(IllegalArgumentException.class, () -> new ScsiDevice(new HeapDisk(2047), "cd"));
-        assertEquals("a CD of 2047 bytes: it has at least 2048; is this an ISO image?", e.getMessage());
+        assertEquals("the CD image has only 2047 bytes, but needs at least 2048. Check that the file is an ISO image", e.getMessage());
         assertThrows(IllegalArgumentException.class, () -> new ScsiDevice(new HeapDisk(2048), "x".repeat(21)));
     }
 }

@@ -67,7 +67,7 @@ class ScsiStateTest {
         try (ScsiGuest guest = new ScsiGuest()) {
             Exception e = assertThrows(IllegalArgumentException.class, () -> new ScsiDevice(new HeapDisk(4096), "cd-0")
                     .restore(guest.device.save()));
-            assertEquals("the state is of a CD of 20 blocks, this one has 2", e.getMessage());
+            assertEquals("the saved state is for a CD of 20 blocks, but this CD has 2", e.getMessage());
         }
     }
 }

@@ -497,7 +497,7 @@ class VsockDeviceTest {
             rude.sendRaw(new byte[43]);
             VsockGuest.awaitTrue("a fault", () -> rude.driver().faults().size() == 1);
             String fault = rude.driver().faults().get(0);
-            assertTrue(fault.endsWith("queue 1: a request has 43 readable bytes, its header alone takes 44"), fault);
+            assertTrue(fault.endsWith("queue 1: a request has 43 readable bytes, but its header alone needs 44"), fault);
         }
     }
 
@@ -578,7 +578,7 @@ class VsockDeviceTest {
         assertThrows(IllegalArgumentException.class, () -> new VsockDevice(0xffff_ffffL, path));
         Path longPath = dir.resolve("x".repeat(97));
         Exception e = assertThrows(IllegalArgumentException.class, () -> new VsockDevice(3, longPath));
-        assertTrue(e.getMessage().contains("use a shorter folder"), e.getMessage());
+        assertTrue(e.getMessage().contains("Use a directory with a shorter path"), e.getMessage());
         assertThrows(IllegalArgumentException.class, () -> guest.device().restore(new byte[1]));
     }
 }

@@ -98,7 +98,7 @@ class VsockQueuesTest {
         queues.get(RECEIVE).serve();
         assertEquals(1, guest.faults().size());
         String fault = guest.faults().get(0);
-        assertTrue(fault.endsWith("a buffer for packets has 44 writable bytes, a header alone takes 44"), fault);
+        assertTrue(fault.endsWith("a vsock receive buffer has 44 writable bytes, but the packet header alone needs 44"), fault);
     }
 
     @Test
