@@ -29,8 +29,8 @@ public record AcpiPlatform(int vcpus, int maxVcpus, List<VirtioSlot> virtio, int
     public AcpiPlatform {
         virtio = List.copyOf(virtio);
         if (vcpus < 1 || vcpus > maxVcpus || maxVcpus > MAX_VCPUS) {
-            throw new IllegalArgumentException(
-                    "invalid vCPU count " + vcpus + " with a maximum of " + maxVcpus + ": the ACPI tables support 1 to " + MAX_VCPUS);
+            throw new IllegalArgumentException("invalid vCPU count " + vcpus + " with a maximum of " + maxVcpus
+                    + ": the ACPI tables support 1 to " + MAX_VCPUS);
         }
     }
 }

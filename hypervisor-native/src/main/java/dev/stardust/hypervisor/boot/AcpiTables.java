@@ -59,7 +59,8 @@ public final class AcpiTables {
         int tablesAt = START + padded(RSDP_SIZE);
         AcpiImage image = image(platform, tablesAt);
         if (tablesAt + image.tables().length > END) {
-            throw new BootException("the ACPI tables exceed the " + (END - START) + " bytes reserved for them. Use fewer devices or vCPUs");
+            throw new BootException("the ACPI tables exceed the " + (END - START)
+                    + " bytes reserved for them. Use fewer devices or vCPUs");
         }
         memory.write(tablesAt, image.tables());
         memory.write(START, image.rsdp());

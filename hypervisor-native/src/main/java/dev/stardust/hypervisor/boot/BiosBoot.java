@@ -32,11 +32,15 @@ public final class BiosBoot {
     static EntryState load(BootFile rom, BootSpec spec, BootTarget target) {
         BiosRom.check(rom);
         if (spec.initrd() != null || !spec.commandLine().isEmpty()) {
-            throw new BootException(rom.name() + " is a BIOS image, which accepts no initrd or kernel command line. Set them in the guest's" + " boot loader instead");
+            throw new BootException(rom.name()
+                    + " is a BIOS image, which accepts no initrd or kernel command line. Set them in the guest's"
+                    + " boot loader instead");
         }
         GuestMemory memory = target.memory();
         if (memory.lowBytes() <= LOW_END) {
-            throw new BootException("the VM has no memory above the first MiB, where the BIOS stores its tables. Give the VM" + " more memory");
+            throw new BootException(
+                    "the VM has no memory above the first MiB, where the BIOS stores its tables. Give the VM"
+                            + " more memory");
         }
         rom.copyTo(memory, LOW_END - rom.sizeBytes(), 0, rom.sizeBytes());
         return new Reset();

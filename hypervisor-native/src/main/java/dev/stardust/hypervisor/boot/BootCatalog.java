@@ -160,7 +160,9 @@ public final class BootCatalog {
             boolean more = (entry.get(1) & MORE) != 0;
             while (more) {
                 ByteBuffer extension = reader.next();
-                image.check(extension.get(0) == EXTENSION, "has a damaged boot catalog: an expected extension entry is missing");
+                image.check(
+                        extension.get(0) == EXTENSION,
+                        "has a damaged boot catalog: an expected extension entry is missing");
                 more = (extension.get(1) & MORE) != 0;
             }
         }
@@ -238,7 +240,8 @@ public final class BootCatalog {
         image.check(entry.bootable(), "has a boot entry at sector " + entry.lba() + " that is marked as not bootable");
         image.check(
                 entry.media() == Media.NO_EMULATION,
-                "has a boot entry that needs an emulated " + entry.media() + ". Only no-emulation boot entries are supported");
+                "has a boot entry that needs an emulated " + entry.media()
+                        + ". Only no-emulation boot entries are supported");
         image.check(entry.sectors() > 0, "has an empty boot entry (0 sectors)");
         return image.bytes(entry.lba() * IsoImage.SECTOR_BYTES, entry.sectors() * VIRTUAL_SECTOR_BYTES)
                 .array();

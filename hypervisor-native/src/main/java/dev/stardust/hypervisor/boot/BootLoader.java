@@ -42,7 +42,9 @@ public final class BootLoader {
             return MultibootBoot.load(kernel, spec, target);
         }
         if (!Elf64.isOne(kernel)) {
-            throw new BootException(kernel.name() + " has an unsupported format. Use a Linux bzImage (vmlinuz), a 64-bit ELF file (vmlinux) or" + " a file with a Multiboot header");
+            throw new BootException(kernel.name()
+                    + " has an unsupported format. Use a Linux bzImage (vmlinuz), a 64-bit ELF file (vmlinux) or"
+                    + " a file with a Multiboot header");
         }
         Elf64 elf = Elf64.parse(kernel);
         // A bare kernel starts faster in long mode, because it has less to set up.

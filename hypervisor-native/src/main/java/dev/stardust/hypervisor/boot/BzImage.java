@@ -74,11 +74,18 @@ record BzImage(
         check(
                 version >= VERSION_2_12,
                 file,
-                "uses boot protocol " + (version >> 8) + "." + (version & 0xff) + ", but 2.12 or newer is required. Use Linux 3.8 or newer");
-        check((in.getShort(XLOADFLAGS) & XLF_KERNEL_64) != 0, file, "has no 64-bit entry point. Use a kernel for x86-64");
+                "uses boot protocol " + (version >> 8) + "." + (version & 0xff)
+                        + ", but 2.12 or newer is required. Use Linux 3.8 or newer");
+        check(
+                (in.getShort(XLOADFLAGS) & XLF_KERNEL_64) != 0,
+                file,
+                "has no 64-bit entry point. Use a kernel for x86-64");
         check((in.get(LOADFLAGS) & LOADED_HIGH) != 0, file, "is a zImage, which is not supported. Use a bzImage");
         int headerEnd = MAGIC + (in.get(JUMP_OFFSET) & 0xff);
-        check(headerEnd >= MIN_HEADER_END && headerEnd <= MAX_HEADER_END, file, "has a setup header with an invalid size");
+        check(
+                headerEnd >= MIN_HEADER_END && headerEnd <= MAX_HEADER_END,
+                file,
+                "has a setup header with an invalid size");
 
         int sectors = in.get(SETUP_SECTS) & 0xff;
         long offset = (1L + (sectors == 0 ? SECTORS_WHEN_ZERO : sectors)) * SECTOR;
@@ -114,7 +121,8 @@ record BzImage(
         check(
                 preferred >= Elf64.LOAD_START && preferred < MAX_ADDRESS,
                 file,
-                "requests the load address 0x" + Long.toHexString(preferred) + ", but kernels must load between 0x" + Long.toHexString(Elf64.LOAD_START) + " and 4 GiB");
+                "requests the load address 0x" + Long.toHexString(preferred) + ", but kernels must load between 0x"
+                        + Long.toHexString(Elf64.LOAD_START) + " and 4 GiB");
         return in.get(RELOCATABLE) == 0 ? preferred : (preferred + alignment - 1) & -alignment;
     }
 

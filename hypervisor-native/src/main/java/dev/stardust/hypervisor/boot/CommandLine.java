@@ -40,7 +40,8 @@ final class CommandLine {
      */
     static void write(GuestMemory memory, String text, int maxBytes) {
         if (text.length() > maxBytes) {
-            throw new BootException("the kernel command line has " + text.length() + " bytes, including the arguments that Stardust adds, but the kernel accepts at most " + maxBytes);
+            throw new BootException("the kernel command line has " + text.length()
+                    + " bytes, including the arguments that Stardust adds, but the kernel accepts at most " + maxBytes);
         }
         if (text.chars().anyMatch(c -> c < 0x20 || c > 0x7e)) {
             throw new BootException("the kernel command line contains a character that is not printable ASCII");

@@ -83,7 +83,9 @@ public final class Elf64 {
                         + "); link it with -static -no-pie");
         check((in.getShort(52) & 0xffff) == EHDR_SIZE, "has a wrong ELF header size");
         int count = in.getShort(56) & 0xffff;
-        check(count >= 1 && count <= MAX_PHDRS, "has " + count + " program headers, but only 1 to " + MAX_PHDRS + " are supported");
+        check(
+                count >= 1 && count <= MAX_PHDRS,
+                "has " + count + " program headers, but only 1 to " + MAX_PHDRS + " are supported");
         check((in.getShort(54) & 0xffff) == PHDR_SIZE, "has a wrong program header size");
         long table = in.getLong(32);
         check(
@@ -179,7 +181,8 @@ public final class Elf64 {
     void copyTo(GuestMemory memory) {
         check(
                 endAddress() <= memory.lowBytes(),
-                "needs memory up to " + (endAddress() >> 20) + " MiB, but the VM has only " + (memory.lowBytes() >> 20) + " MiB. Give the VM more memory");
+                "needs memory up to " + (endAddress() >> 20) + " MiB, but the VM has only " + (memory.lowBytes() >> 20)
+                        + " MiB. Give the VM more memory");
         for (Segment segment : segments) {
             file.copyTo(memory, segment.address(), segment.fileOffset(), segment.fileBytes());
         }

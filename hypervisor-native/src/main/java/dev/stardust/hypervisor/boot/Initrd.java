@@ -32,8 +32,9 @@ record Initrd(long address, long sizeBytes) {
             }
             long address = (Math.min(memory.lowBytes(), end) - size) & -PAGE;
             if (address < start) {
-                throw new BootException(
-                        file.name() + " of " + size + " bytes does not fit above the kernel, which ends at " + (start >> 20) + " MiB. The VM has " + (memory.sizeBytes() >> 20) + " MiB of memory. Give it more memory");
+                throw new BootException(file.name() + " of " + size
+                        + " bytes does not fit above the kernel, which ends at " + (start >> 20) + " MiB. The VM has "
+                        + (memory.sizeBytes() >> 20) + " MiB of memory. Give it more memory");
             }
             file.copyTo(memory, address, 0, size);
             return new Initrd(address, size);

@@ -95,7 +95,11 @@ public final class IsoBootConfig {
         List<IsoBootConfig> all = findAll(image);
         return all.stream().filter(one -> !one.entries.isEmpty()).findFirst().orElseThrow(() -> {
             String found = all.stream().map(IsoBootConfig::file).collect(Collectors.joining(", "));
-            return new BootException(image.name() + (all.isEmpty() ? " has no ISOLINUX or GRUB configuration in the standard locations" : " has no Linux entry in its boot configuration (" + found + ")") + ". Pass --kernel, or use --iso-boot=bios to run the ISO's own boot loader");
+            return new BootException(image.name()
+                    + (all.isEmpty()
+                            ? " has no ISOLINUX or GRUB configuration in the standard locations"
+                            : " has no Linux entry in its boot configuration (" + found + ")")
+                    + ". Pass --kernel, or use --iso-boot=bios to run the ISO's own boot loader");
         });
     }
 
@@ -154,11 +158,15 @@ public final class IsoBootConfig {
     private void copy(IsoImage image, List<String> paths, long maxBytes, Path target) throws IOException {
         List<IsoFile> sources = new ArrayList<>();
         for (String path : paths) {
-            image.check(image.find(path).isPresent(), "has no file " + path + ", although its boot configuration " + file + " refers to it");
+            image.check(
+                    image.find(path).isPresent(),
+                    "has no file " + path + ", although its boot configuration " + file + " refers to it");
             sources.add(image.file(path));
         }
         long bytes = sources.stream().mapToLong(IsoFile::sizeBytes).sum();
-        image.check(bytes <= maxBytes, "has " + bytes + " bytes in " + paths + ", which exceeds the limit of " + maxBytes + " bytes");
+        image.check(
+                bytes <= maxBytes,
+                "has " + bytes + " bytes in " + paths + ", which exceeds the limit of " + maxBytes + " bytes");
         try (FileChannel out = FileChannel.open(target, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
             for (IsoFile source : sources) {
                 out.write(ByteBuffer.allocate(Math.floorMod(-out.position(), INITRD_ALIGNMENT)));

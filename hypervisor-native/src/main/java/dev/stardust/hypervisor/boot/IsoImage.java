@@ -68,7 +68,9 @@ public final class IsoImage implements Closeable {
         this.resource = resource;
         ByteBuffer primary = readDescriptors();
         int blockSize = Short.toUnsignedInt(primary.getShort(BLOCK_SIZE));
-        check(blockSize == SECTOR_BYTES, "has blocks of " + blockSize + " bytes, but only 2048-byte blocks are supported");
+        check(
+                blockSize == SECTOR_BYTES,
+                "has blocks of " + blockSize + " bytes, but only 2048-byte blocks are supported");
         volumeId = text(primary, VOLUME_ID, VOLUME_ID_BYTES);
         directories = new IsoDirectory(this);
         root = directories.root(primary.slice(ROOT_RECORD, ROOT_RECORD_BYTES).order(ByteOrder.LITTLE_ENDIAN));
@@ -170,7 +172,9 @@ public final class IsoImage implements Closeable {
      */
     public IsoFile file(String path) {
         IsoFile file = find(path).orElseThrow(() -> new BootException(name + " has no file " + path));
-        check(file.kind() != IsoFile.Kind.LINK, "has a symbolic link at " + path + ", which is not supported. Use the path of the link's target");
+        check(
+                file.kind() != IsoFile.Kind.LINK,
+                "has a symbolic link at " + path + ", which is not supported. Use the path of the link's target");
         check(file.kind() == IsoFile.Kind.FILE, "has a directory at " + path + ", but a file is required");
         return file;
     }
@@ -183,7 +187,8 @@ public final class IsoImage implements Closeable {
     public byte[] read(IsoFile file, int maxBytes) {
         check(
                 file.sizeBytes() <= maxBytes,
-                "contains " + file.name() + " with " + file.sizeBytes() + " bytes, which exceeds the limit of " + maxBytes + " bytes");
+                "contains " + file.name() + " with " + file.sizeBytes() + " bytes, which exceeds the limit of "
+                        + maxBytes + " bytes");
         ByteBuffer all = ByteBuffer.allocate((int) file.sizeBytes());
         for (IsoFile.Extent extent : file.extents()) {
             all.put(bytes(extent.offset(), (int) extent.bytes()));
@@ -211,7 +216,8 @@ public final class IsoImage implements Closeable {
     IsoFile.Extent extent(long offset, long bytes) {
         check(
                 offset >= 0 && bytes >= 0 && offset <= sizeBytes - bytes,
-                "is truncated or damaged: it refers to " + bytes + " bytes at offset " + offset + ", beyond its end at " + sizeBytes + ". Download or copy the file again");
+                "is truncated or damaged: it refers to " + bytes + " bytes at offset " + offset + ", beyond its end at "
+                        + sizeBytes + ". Download or copy the file again");
         return new IsoFile.Extent(offset, bytes);
     }
 

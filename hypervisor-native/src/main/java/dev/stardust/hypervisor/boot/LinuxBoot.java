@@ -15,7 +15,9 @@ final class LinuxBoot {
         GuestMemory memory = target.memory();
         long end = image.loadAddress() + image.memoryBytes();
         if (end > memory.lowBytes()) {
-            throw new BootException(image.file().name() + " needs memory up to " + ((end + MIB - 1) / MIB) + " MiB to start, but the VM has only " + (memory.lowBytes() / MIB) + " MiB. Give the VM more memory");
+            throw new BootException(image.file().name() + " needs memory up to " + ((end + MIB - 1) / MIB)
+                    + " MiB to start, but the VM has only " + (memory.lowBytes() / MIB)
+                    + " MiB. Give the VM more memory");
         }
         long kernelBytes = image.file().sizeBytes() - image.kernelOffset();
         image.file().copyTo(memory, image.loadAddress(), image.kernelOffset(), kernelBytes);

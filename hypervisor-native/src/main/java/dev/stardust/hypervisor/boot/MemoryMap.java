@@ -28,7 +28,8 @@ record MemoryMap(List<Range> ranges) {
      */
     static MemoryMap of(GuestMemory memory) {
         if (memory.lowBytes() <= HIGH_START) {
-            throw new BootException("the VM has no memory above the first MiB, where the kernel is loaded. Give the VM more memory");
+            throw new BootException(
+                    "the VM has no memory above the first MiB, where the kernel is loaded. Give the VM more memory");
         }
         List<Range> ranges = new ArrayList<>();
         ranges.add(new Range(0, LOW_END, RAM));

@@ -130,7 +130,10 @@ final class Multiboot2Header {
             int type = Short.toUnsignedInt(in.getShort(at));
             boolean optional = (in.getShort(at + 2) & OPTIONAL) != 0;
             int size = in.getInt(at + 4);
-            check(size >= TAG_BYTES && size <= end - at, file, "has a Multiboot header tag of " + size + " bytes, which is an invalid size");
+            check(
+                    size >= TAG_BYTES && size <= end - at,
+                    file,
+                    "has a Multiboot header tag of " + size + " bytes, which is an invalid size");
             if (type == END) {
                 return;
             }
@@ -165,12 +168,16 @@ final class Multiboot2Header {
         check(
                 tag.content().capacity() >= bytes,
                 file,
-                "has a truncated Multiboot header tag " + tag.type() + " with " + tag.content().capacity() + " of " + bytes + " bytes");
+                "has a truncated Multiboot header tag " + tag.type() + " with "
+                        + tag.content().capacity() + " of " + bytes + " bytes");
         return tag.content();
     }
 
     private void refuse(Tag tag, String what) {
-        check(tag.optional(), file, "requires " + what + " (Multiboot header tag " + tag.type() + "), which is not supported");
+        check(
+                tag.optional(),
+                file,
+                "requires " + what + " (Multiboot header tag " + tag.type() + "), which is not supported");
     }
 
     private void readRequest(Tag tag) {
@@ -210,7 +217,9 @@ final class Multiboot2Header {
         check(
                 at >= 0,
                 file,
-                "needs " + bytes + " bytes between 0x" + Long.toHexString(relocation.min()) + " and 0x" + Long.toHexString(relocation.max()) + ", but the VM has no free memory range of that size there");
+                "needs " + bytes + " bytes between 0x" + Long.toHexString(relocation.min()) + " and 0x"
+                        + Long.toHexString(relocation.max())
+                        + ", but the VM has no free memory range of that size there");
         return image.movedBy(at - image.start());
     }
 
@@ -239,7 +248,9 @@ final class Multiboot2Header {
             check(
                     given,
                     file,
-                    "requires boot information that is not available: " + (type >= 0 && type < INFORMATION.size() ? INFORMATION.get(type) : "unknown") + " (Multiboot information type " + type + ")");
+                    "requires boot information that is not available: "
+                            + (type >= 0 && type < INFORMATION.size() ? INFORMATION.get(type) : "unknown")
+                            + " (Multiboot information type " + type + ")");
         }
     }
 }

@@ -39,7 +39,8 @@ record MultibootAddresses(long header, long load, long loadEnd, long bssEnd) {
         check(
                 offset >= 0 && offset <= headerOffset,
                 file,
-                "has a Multiboot header with an invalid load address: loading would start before the file" + " or after the header");
+                "has a Multiboot header with an invalid load address: loading would start before the file"
+                        + " or after the header");
         long fileBytes = loadEnd == 0 ? file.sizeBytes() - offset : loadEnd - address;
         long memoryBytes = bssEnd == 0 ? fileBytes : bssEnd - address;
         return new MultibootImage(

@@ -36,7 +36,10 @@ final class MultibootBoot {
      * @throws BootException if it has no Multiboot header, demands what there is not, or something does not fit
      */
     static EntryState load(BootFile file, BootSpec spec, BootTarget target) {
-        check(spec.initrd() == null, file, "is a Multiboot kernel, which accepts modules but no initrd. Pass the file as a module");
+        check(
+                spec.initrd() == null,
+                file,
+                "is a Multiboot kernel, which accepts modules but no initrd. Pass the file as a module");
         Stream.concat(Stream.of(spec.commandLine()), spec.modules().stream().map(BootModule::commandLine))
                 .forEach(text -> check(
                         text.chars().allMatch(c -> c >= 0x20 && c <= 0x7e),
@@ -56,7 +59,8 @@ final class MultibootBoot {
         check(
                 ram.isFree(image.start(), image.end()),
                 file,
-                "needs memory from 0x" + Long.toHexString(image.start()) + " to 0x" + Long.toHexString(image.end()) + ", but the VM has only " + (memory.lowBytes() >> 20) + " MiB. Give the VM more memory");
+                "needs memory from 0x" + Long.toHexString(image.start()) + " to 0x" + Long.toHexString(image.end())
+                        + ", but the VM has only " + (memory.lowBytes() >> 20) + " MiB. Give the VM more memory");
         ram.take(image.start(), image.end());
         image.copyTo(memory);
 
@@ -91,7 +95,8 @@ final class MultibootBoot {
     private long allocate(long bytes, long alignment, String what) {
         long at = ram.lowest(bytes, alignment, Elf64.LOAD_START, END);
         if (at < 0) {
-            throw new BootException(what + " of " + bytes + " bytes does not fit beside the kernel. The VM has " + (memory.lowBytes() >> 20) + " MiB of memory. Give it more memory");
+            throw new BootException(what + " of " + bytes + " bytes does not fit beside the kernel. The VM has "
+                    + (memory.lowBytes() >> 20) + " MiB of memory. Give it more memory");
         }
         ram.take(at, at + bytes);
         return at;

@@ -56,7 +56,9 @@ final class MultibootImage {
             check(
                     piece.address() >= Elf64.LOAD_START && piece.memoryBytes() <= END - piece.address(),
                     file,
-                    "has a segment that loads at 0x" + Long.toHexString(piece.address()) + ", but kernels must load at 0x" + Long.toHexString(Elf64.LOAD_START) + " or above and end below 4 GiB");
+                    "has a segment that loads at 0x" + Long.toHexString(piece.address())
+                            + ", but kernels must load at 0x" + Long.toHexString(Elf64.LOAD_START)
+                            + " or above and end below 4 GiB");
             check(piece.address() >= previous, file, "has segments that overlap in memory");
             previous = piece.end();
         }

@@ -42,8 +42,9 @@ final class PvhBoot {
     private static long entry(Elf64 kernel) {
         ByteBuffer note = kernel.note(NOTE_OWNER, NOTE_PHYS32_ENTRY);
         if (note == null) {
-            throw new BootException(
-                    kernel.name() + " has no PVH entry point. Boot it with the elf64 protocol or, for Linux, build it with" + " CONFIG_PVH");
+            throw new BootException(kernel.name()
+                    + " has no PVH entry point. Boot it with the elf64 protocol or, for Linux, build it with"
+                    + " CONFIG_PVH");
         }
         long entry =
                 switch (note.capacity()) {

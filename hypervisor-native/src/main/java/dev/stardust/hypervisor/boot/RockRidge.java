@@ -61,7 +61,9 @@ final class RockRidge {
         ByteBuffer area = systemUse.slice(skip, systemUse.capacity() - skip).order(ByteOrder.LITTLE_ENDIAN);
         Collected found = new Collected();
         for (int areas = 0; area != null; areas++) {
-            image.check(areas < MAX_AREAS, "has a damaged directory record with more than " + MAX_AREAS + " areas of Rock Ridge data");
+            image.check(
+                    areas < MAX_AREAS,
+                    "has a damaged directory record with more than " + MAX_AREAS + " areas of Rock Ridge data");
             area = readArea(area, found);
         }
         return new Fields(found.named ? found.name.toString(StandardCharsets.UTF_8) : null, found.link);
@@ -107,7 +109,8 @@ final class RockRidge {
         int bytes = area.getInt(at + 20);
         image.check(
                 bytes >= 0 && bytes <= IsoImage.SECTOR_BYTES,
-                "has a damaged directory record: its Rock Ridge continuation area has an invalid size of " + bytes + " bytes");
+                "has a damaged directory record: its Rock Ridge continuation area has an invalid size of " + bytes
+                        + " bytes");
         return image.bytes(block * IsoImage.SECTOR_BYTES + offset, bytes);
     }
 }

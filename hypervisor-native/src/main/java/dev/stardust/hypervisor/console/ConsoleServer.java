@@ -136,7 +136,10 @@ public final class ConsoleServer implements ConsoleBackend {
     private void accept() {
         for (int fd = UnixSocket.accept(listener); fd >= 0; fd = UnixSocket.accept(listener)) {
             if (clients.size() == MAX_CLIENTS) {
-                LOG.warn("refused a client of the console {}: the limit of {} attached clients is reached", path, MAX_CLIENTS);
+                LOG.warn(
+                        "refused a client of the console {}: the limit of {} attached clients is reached",
+                        path,
+                        MAX_CLIENTS);
                 Libc.C.close(fd);
                 continue;
             }

@@ -24,7 +24,9 @@ final class KvmDevice {
 
     static String advice(Path device, int errno) {
         if (!Files.exists(device)) {
-            return "the device does not exist. Load the kernel module (modprobe kvm_intel or kvm_amd). If that" + " fails, enable virtualization in the firmware, or nested virtualization if this host is a" + " VM";
+            return "the device does not exist. Load the kernel module (modprobe kvm_intel or kvm_amd). If that"
+                    + " fails, enable virtualization in the firmware, or nested virtualization if this host is a"
+                    + " VM";
         }
         if (errno != Errno.EACCES && errno != Errno.EPERM) {
             return Errno.text(errno);

@@ -59,7 +59,8 @@ public final class KvmSystem extends KvmFd {
         try {
             int version = call(KvmIoctl.KVM_GET_API_VERSION, 0);
             if (version != API_VERSION) {
-                throw new KvmException("KVM has API version " + version + ", but Stardust requires version " + API_VERSION, 0);
+                throw new KvmException(
+                        "KVM has API version " + version + ", but Stardust requires version " + API_VERSION, 0);
             }
             for (Need need : Need.values()) {
                 if (call(KvmIoctl.KVM_CHECK_EXTENSION, need.number) == 0) {

@@ -90,7 +90,11 @@ final class MsrRestore {
             boolean known = vcpu.get(msr) == 1;
             if (!known || msr.getLong(entry(0) + KvmMsrEntry.DATA) != value) {
                 throw new KvmException(
-                        "this host's KVM rejects the CPU register " + name + " of the saved guest" + (known ? "" : ", because it does not support that register. Use a host whose kernel is at least as new as" + " the one that saved the guest"),
+                        "this host's KVM rejects the CPU register " + name + " of the saved guest"
+                                + (known
+                                        ? ""
+                                        : ", because it does not support that register. Use a host whose kernel is at least as new as"
+                                                + " the one that saved the guest"),
                         0);
             }
         }

@@ -99,7 +99,8 @@ public final class MappedMemory implements AutoCloseable {
 
     private void checkPart(long at, long bytes) {
         if (at < 0 || bytes <= 0 || bytes > length - at) {
-            throw new IllegalArgumentException("the range of " + bytes + " bytes at offset " + at + " is outside a mapping of " + length + " bytes");
+            throw new IllegalArgumentException("the range of " + bytes + " bytes at offset " + at
+                    + " is outside a mapping of " + length + " bytes");
         }
     }
 

@@ -26,7 +26,9 @@ public final class PackedLibrary {
             firstCall.accept(library);
             return library;
         } catch (UnsatisfiedLinkError e) {
-            UnsatisfiedLinkError better = new UnsatisfiedLinkError("cannot load " + file + ": " + e.getMessage() + ". If that directory is mounted noexec, set -Djava.io.tmpdir to a directory that allows" + " execution");
+            UnsatisfiedLinkError better = new UnsatisfiedLinkError("cannot load " + file + ": " + e.getMessage()
+                    + ". If that directory is mounted noexec, set -Djava.io.tmpdir to a directory that allows"
+                    + " execution");
             better.initCause(e);
             throw better;
         } finally {

@@ -41,7 +41,8 @@ public final class SelfTest {
             boolean integers = Arrays.stream(method.getParameterTypes()).allMatch(Class::isPrimitive);
             require(
                     !integers || method.getParameterCount() != BROKEN_ARGUMENT_COUNT,
-                    method.getName() + " has six integer parameters, which jnr-ffi passes incorrectly. Call it through syscall instead");
+                    method.getName()
+                            + " has six integer parameters, which jnr-ffi passes incorrectly. Call it through syscall instead");
         }
     }
 
@@ -62,7 +63,8 @@ public final class SelfTest {
     }
 
     private static String adviceFor(String failure) {
-        return "native calls do not work in this JVM (" + failure + "). Try the JVM option -Djnr.ffi.x86asm.enabled=false";
+        return "native calls do not work in this JVM (" + failure
+                + "). Try the JVM option -Djnr.ffi.x86asm.enabled=false";
     }
 
     private static void require(boolean condition, String message) {

@@ -34,7 +34,9 @@ public final class UnixAddress {
     private UnixAddress(String path, int roomBytes) {
         byte[] text = path.getBytes(StandardCharsets.UTF_8);
         if (text.length == 0 || text.length > MAX_PATH_BYTES - roomBytes) {
-            throw new IllegalArgumentException("the socket path " + path + " has " + text.length + " bytes, but must have 1 to " + (MAX_PATH_BYTES - roomBytes) + ". Use a directory with a shorter path");
+            throw new IllegalArgumentException(
+                    "the socket path " + path + " has " + text.length + " bytes, but must have 1 to "
+                            + (MAX_PATH_BYTES - roomBytes) + ". Use a directory with a shorter path");
         }
         bytes.putShort(0, (short) AF_UNIX);
         bytes.put(PATH_OFFSET, text);

@@ -75,7 +75,11 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
             }
             String worse = run(TEST_GUEST, folder);
             return worse.isEmpty()
-                    ? new KvmSupport(true, false, "this host's KVM cannot run instructions that the Linux kernel needs: " + failure, lacks)
+                    ? new KvmSupport(
+                            true,
+                            false,
+                            "this host's KVM cannot run instructions that the Linux kernel needs: " + failure,
+                            lacks)
                     : none("this host's KVM cannot run even a minimal test guest: " + worse);
         } catch (IOException e) {
             return none("cannot start the guest that probes KVM: " + e);

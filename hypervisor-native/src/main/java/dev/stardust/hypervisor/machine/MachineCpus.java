@@ -102,7 +102,8 @@ final class MachineCpus {
         int khz = MachineStates.tscKhz(in);
         if (!vcpus.stream().allMatch(vcpu -> vcpu.keepTscKhz(khz))) {
             LOG.warn(
-                    "this host cannot run the guest's time stamp counter (TSC) at its saved frequency of {}" + " kHz. The guest's clock stays correct only if it uses kvm-clock",
+                    "this host cannot run the guest's time stamp counter (TSC) at its saved frequency of {}"
+                            + " kHz. The guest's clock stays correct only if it uses kvm-clock",
                     khz);
         }
         for (int id = 0; id < vcpus.size(); id++) {

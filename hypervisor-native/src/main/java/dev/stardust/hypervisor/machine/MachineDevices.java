@@ -62,7 +62,8 @@ final class MachineDevices {
     void plug(String name, VirtioDevice device, QueueWorker worker) {
         int index = plugged.size();
         if (index == MAX_DEVICES) {
-            throw new MachineException("a VM can have at most " + MAX_DEVICES + " virtio devices. Use fewer disks, host directories or other devices");
+            throw new MachineException("a VM can have at most " + MAX_DEVICES
+                    + " virtio devices. Use fewer disks, host directories or other devices");
         }
         VirtioSlot slot = slot(index);
         EventFd interrupt = resources.add(new EventFd());

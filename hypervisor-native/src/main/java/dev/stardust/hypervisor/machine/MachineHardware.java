@@ -160,7 +160,9 @@ final class MachineHardware implements AutoCloseable {
         require(
                 spec.memoryMib() >= 1 && spec.memoryMib() <= MemoryLayout.MOST_MIB,
                 "the memory size must be 1 to " + MemoryLayout.MOST_MIB + " MiB, not " + spec.memoryMib() + " MiB");
-        require(spec.vcpus() >= 1 && spec.vcpus() <= MAX_VCPUS, "the number of vCPUs must be 1 to " + MAX_VCPUS + ", not " + spec.vcpus());
+        require(
+                spec.vcpus() >= 1 && spec.vcpus() <= MAX_VCPUS,
+                "the number of vCPUs must be 1 to " + MAX_VCPUS + ", not " + spec.vcpus());
         require(
                 spec.disks().size() == disks.size(),
                 spec.disks().size() + " disks are specified, but " + disks.size() + " disk backends were provided");

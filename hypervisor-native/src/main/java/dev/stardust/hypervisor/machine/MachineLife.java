@@ -222,7 +222,8 @@ public final class MachineLife {
     public void requireNew() {
         require(Phase.CREATED, "has run already, and a saved state can be restored only into a new machine");
         if (bootable) {
-            throw new MachineException("it has a kernel to boot. To restore a saved state, create the machine without a kernel");
+            throw new MachineException(
+                    "it has a kernel to boot. To restore a saved state, create the machine without a kernel");
         }
     }
 

@@ -66,7 +66,8 @@ final class MachineStates {
         for (int chip = 0; chip < KvmVm.IRQCHIPS; chip++) {
             UnsafeBuffer state = nativeCopy(in.section(StateSection.IRQCHIP, chip));
             if (state.getInt(KvmIrqchip.CHIP_ID) != chip) {
-                throw new MachineException("the saved machine state is damaged: an interrupt controller section has the wrong chip id");
+                throw new MachineException(
+                        "the saved machine state is damaged: an interrupt controller section has the wrong chip id");
             }
             vm.setIrqchip(state);
         }
@@ -107,7 +108,8 @@ final class MachineStates {
         }
         String missing = saved.missingOn(host);
         if (missing != null) {
-            throw new MachineException("this host's CPU lacks features that the saved guest uses: " + missing + ". Restore the VM on a host whose CPU is at least as new as the original host's");
+            throw new MachineException("this host's CPU lacks features that the saved guest uses: " + missing
+                    + ". Restore the VM on a host whose CPU is at least as new as the original host's");
         }
         return saved;
     }
@@ -116,7 +118,8 @@ final class MachineStates {
         UnsafeBuffer msrs = nativeCopy(section);
         int bytes = msrs.capacity() - KvmMsrs.SIZE;
         if (bytes < 0 || bytes % KvmMsrEntry.SIZE != 0 || msrs.getInt(KvmMsrs.NMSRS) != bytes / KvmMsrEntry.SIZE) {
-            throw new MachineException("the saved machine state is damaged: its list of CPU registers (MSRs) is invalid");
+            throw new MachineException(
+                    "the saved machine state is damaged: its list of CPU registers (MSRs) is invalid");
         }
         return msrs;
     }

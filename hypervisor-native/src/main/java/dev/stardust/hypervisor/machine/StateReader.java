@@ -46,7 +46,9 @@ final class StateReader {
             int length = in.getInt(position + 8, LE);
             int start = position + StateWriter.SECTION_HEADER_SIZE;
             check(length >= 0 && length <= end - start, "is damaged: it ends inside a section");
-            check(section.takes(length), "has a section " + section + " of " + length + " bytes, which is an invalid size");
+            check(
+                    section.takes(length),
+                    "has a section " + section + " of " + length + " bytes, which is an invalid size");
             Key key = new Key(section, in.getInt(position + 4, LE));
             check(sections.put(key, new UnsafeBuffer(bytes, start, length)) == null, "has " + key + " twice");
             position = start + StateWriter.padded(length);

@@ -214,13 +214,15 @@ public final class DirtyBitmap {
 
     private void checkRange(long first, long count) {
         if (first < 0 || count < 0 || count > pages - first) {
-            throw new IndexOutOfBoundsException("the range of " + count + " pages at page " + first + " is outside a bitmap of " + pages + " pages");
+            throw new IndexOutOfBoundsException("the range of " + count + " pages at page " + first
+                    + " is outside a bitmap of " + pages + " pages");
         }
     }
 
     private void checkSameSize(DirtyBitmap other) {
         if (other.pages != pages) {
-            throw new IllegalArgumentException("cannot combine bitmaps of different sizes: " + pages + " and " + other.pages + " pages");
+            throw new IllegalArgumentException(
+                    "cannot combine bitmaps of different sizes: " + pages + " and " + other.pages + " pages");
         }
     }
 }

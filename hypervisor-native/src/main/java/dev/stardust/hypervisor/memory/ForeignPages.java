@@ -77,7 +77,8 @@ public final class ForeignPages {
             long at = Libc.address(vectors);
             long moved = Libc.C.syscall(call, pid, at, 1, at + IOVEC_BYTES, 1, 0);
             if (moved <= 0) {
-                throw new NativeException("copying " + bytes + " bytes of memory from or to process " + pid, Libc.errno());
+                throw new NativeException(
+                        "copying " + bytes + " bytes of memory from or to process " + pid, Libc.errno());
             }
             done += moved;
         }

@@ -59,12 +59,15 @@ public final class ForeignWrites implements AutoCloseable {
         this.shared = shared;
         pageMap = Libc.open("/proc/" + pid + "/pagemap", OpenFlags.READ_ONLY);
         try {
-            Libc.check(ask(faults, UFFDIO_REGISTER, address, sizeBytes, REGISTER_MODE_WP), "registering guest memory for dirty page tracking");
+            Libc.check(
+                    ask(faults, UFFDIO_REGISTER, address, sizeBytes, REGISTER_MODE_WP),
+                    "registering guest memory for dirty page tracking");
             registered = true;
             if (shared) {
                 // Protect unmapped pages too, because a page can be unmapped after it was written.
                 Libc.check(
-                        ask(faults, UFFDIO_WRITEPROTECT, address, sizeBytes, WRITEPROTECT_MODE_WP), "write-protecting guest memory");
+                        ask(faults, UFFDIO_WRITEPROTECT, address, sizeBytes, WRITEPROTECT_MODE_WP),
+                        "write-protecting guest memory");
             }
         } catch (NativeException e) {
             close();

@@ -144,8 +144,8 @@ public final class GuestMemory implements AutoCloseable {
         long sizeBytes = sizeBytes();
         long found = Libc.check(Libc.C.lseek(fd, 0, SEEK_END), "reading the size of the guest's memory file");
         if (found != sizeBytes || backing.file() < 0) {
-            throw new IllegalArgumentException(
-                    "cannot map a file of " + found + " bytes as guest RAM of " + sizeBytes + " bytes: the sizes must match, and the VM must not be a clone");
+            throw new IllegalArgumentException("cannot map a file of " + found + " bytes as guest RAM of " + sizeBytes
+                    + " bytes: the sizes must match, and the VM must not be a clone");
         }
         DirtyBitmap data = DirtyBitmap.forBytes(sizeBytes);
         TouchedPages.ofFile(fd, sizeBytes, data);

@@ -33,7 +33,8 @@ public record MemoryLayout(long lowBytes, long highBytes) {
                 || highBytes > ((long) MOST_MIB << 20) - lowBytes
                 || (lowBytes | highBytes) % DirtyBitmap.PAGE_SIZE != 0
                 || (highBytes > 0 && lowBytes % LOW_UNIT != 0)) {
-            throw new IllegalArgumentException("invalid RAM layout of " + lowBytes + " low and " + highBytes + " high bytes: RAM must consist of whole 4 KiB pages and be at most " + MOST_MIB + " MiB");
+            throw new IllegalArgumentException("invalid RAM layout of " + lowBytes + " low and " + highBytes
+                    + " high bytes: RAM must consist of whole 4 KiB pages and be at most " + MOST_MIB + " MiB");
         }
     }
 

@@ -16,8 +16,8 @@ public record NbdExport(String name, BlockBackend backend, boolean readOnly) {
     public NbdExport {
         int bytes = name.getBytes(StandardCharsets.UTF_8).length;
         if (bytes == 0 || bytes > MAX_NAME_BYTES || name.indexOf('\0') >= 0) {
-            throw new IllegalArgumentException(
-                    "the NBD export name \"" + name + "\" must have 1 to " + MAX_NAME_BYTES + " bytes and no NUL character");
+            throw new IllegalArgumentException("the NBD export name \"" + name + "\" must have 1 to " + MAX_NAME_BYTES
+                    + " bytes and no NUL character");
         }
     }
 

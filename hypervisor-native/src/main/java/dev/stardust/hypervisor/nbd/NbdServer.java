@@ -99,7 +99,9 @@ public final class NbdServer implements AutoCloseable {
         for (NbdConnection connection : connections) {
             some |= connection.isShaking();
             if (connection.isLate(now, handshakeLimitNanos)) {
-                LOG.warn("disconnecting an NBD client of {}: it did not select a disk before the handshake timeout", path);
+                LOG.warn(
+                        "disconnecting an NBD client of {}: it did not select a disk before the handshake timeout",
+                        path);
                 connection.hangUp();
             }
         }
@@ -159,7 +161,12 @@ public final class NbdServer implements AutoCloseable {
         if (now - loggedNanos < LOG_PAUSE_NANOS) {
             unlogged++;
         } else {
-            LOG.error("a request to disk {} at {} failed ({} earlier errors were not logged)", export.name(), path, unlogged, e);
+            LOG.error(
+                    "a request to disk {} at {} failed ({} earlier errors were not logged)",
+                    export.name(),
+                    path,
+                    unlogged,
+                    e);
             loggedNanos = now;
             unlogged = 0;
         }

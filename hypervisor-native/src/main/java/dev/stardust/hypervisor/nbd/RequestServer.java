@@ -226,7 +226,9 @@ final class RequestServer implements AutoCloseable {
             for (long done = first; sent && done < request.length(); done += Transfer.DATA_BYTES) {
                 int length = (int) Math.min(Transfer.DATA_BYTES, request.length() - done);
                 if (read(request.offset() + done, length) != 0) {
-                    return broken("has already received part of a read that then failed, and a simple reply cannot report" + " that error");
+                    return broken(
+                            "has already received part of a read that then failed, and a simple reply cannot report"
+                                    + " that error");
                 }
                 sent = output.send(transfer.address(Transfer.DATA), length);
             }
@@ -296,7 +298,8 @@ final class RequestServer implements AutoCloseable {
             long extent = backend.extent(at, end - at);
             long bytes = Math.abs(extent);
             if (bytes < 1 || bytes > end - at) {
-                throw new IllegalStateException("the disk backend returned an invalid extent of " + extent + " bytes at offset " + at + " for a range that ends at " + end);
+                throw new IllegalStateException("the disk backend returned an invalid extent of " + extent
+                        + " bytes at offset " + at + " for a range that ends at " + end);
             }
             int found = extent < 0 ? Nbd.STATE_HOLE | Nbd.STATE_ZERO : 0;
             if (count == 0 || found != state) {

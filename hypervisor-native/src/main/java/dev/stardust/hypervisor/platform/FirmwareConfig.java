@@ -72,7 +72,8 @@ public final class FirmwareConfig implements BusDevice {
     private static void putEntry(ByteBuffer directory, int number, String name, int size) {
         byte[] bytes = name.getBytes(StandardCharsets.US_ASCII);
         if (bytes.length >= NAME_BYTES) {
-            throw new IllegalArgumentException("the firmware configuration file name " + name + " is longer than " + (NAME_BYTES - 1) + " characters");
+            throw new IllegalArgumentException("the firmware configuration file name " + name + " is longer than "
+                    + (NAME_BYTES - 1) + " characters");
         }
         directory.putInt(size).putShort((short) number).putShort((short) 0);
         directory.put(bytes).put(new byte[NAME_BYTES - bytes.length]);

@@ -20,11 +20,12 @@ public record Rate(long perSecond, long burst, long oneTimeBurst) {
 
     public Rate {
         if (perSecond < 0 || perSecond > MAX_PER_SECOND) {
-            throw new IllegalArgumentException(
-                    "invalid rate limit of " + perSecond + " per second: use 1 to " + MAX_PER_SECOND + ", or 0 for no limit");
+            throw new IllegalArgumentException("invalid rate limit of " + perSecond + " per second: use 1 to "
+                    + MAX_PER_SECOND + ", or 0 for no limit");
         }
         if (perSecond > 0 && (burst < 1 || burst > perSecond * DAY_SECONDS)) {
-            throw new IllegalArgumentException("invalid burst of " + burst + " for a rate limit of " + perSecond + " per second: use 1 to " + perSecond * DAY_SECONDS + " (one day at that rate)");
+            throw new IllegalArgumentException("invalid burst of " + burst + " for a rate limit of " + perSecond
+                    + " per second: use 1 to " + perSecond * DAY_SECONDS + " (one day at that rate)");
         }
         if (oneTimeBurst < 0) {
             throw new IllegalArgumentException("a one-time burst of " + oneTimeBurst + " is negative");

@@ -57,7 +57,8 @@ public final class Confinement {
         if (Landlock.abi() > 0) {
             files.restrictThread();
         } else if (WARNED.compareAndSet(false, true)) {
-            LOG.warn("this kernel has no Landlock support, so the file access of workers is not restricted. Use" + " Linux 5.13 or newer, and add 'landlock' to the kernel parameter lsm=");
+            LOG.warn("this kernel has no Landlock support, so the file access of workers is not restricted. Use"
+                    + " Linux 5.13 or newer, and add 'landlock' to the kernel parameter lsm=");
         }
     }
 

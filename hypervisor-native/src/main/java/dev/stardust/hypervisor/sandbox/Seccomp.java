@@ -114,7 +114,9 @@ public final class Seccomp {
                     0,
                     0);
             if (result != 0) {
-                throw new IllegalStateException("cannot install the seccomp filter (" + (result < 0 ? Errno.text(Libc.errno()) : "thread " + result + " has another filter") + "). The kernel needs CONFIG_SECCOMP_FILTER");
+                throw new IllegalStateException("cannot install the seccomp filter ("
+                        + (result < 0 ? Errno.text(Libc.errno()) : "thread " + result + " has another filter")
+                        + "). The kernel needs CONFIG_SECCOMP_FILTER");
             }
         } finally {
             Reference.reachabilityFence(instructions);

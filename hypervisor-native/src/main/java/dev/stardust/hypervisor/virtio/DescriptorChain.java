@@ -35,7 +35,8 @@ public final class DescriptorChain {
     /** Appends a buffer; the caller has seen to it that there is room. */
     void add(long address, long length, boolean writable) {
         if (!memory.contains(address, length)) {
-            throw new VirtioFaultException("a descriptor points to guest address 0x" + Long.toHexString(address) + ", length " + length + ", which is not in RAM");
+            throw new VirtioFaultException("a descriptor points to guest address 0x" + Long.toHexString(address)
+                    + ", length " + length + ", which is not in RAM");
         }
         if (writable) {
             writableBytes += length;

@@ -438,11 +438,14 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
 
     private void apply(TransportState state) {
         if (state.deviceId() != device.deviceId() || state.queues().length != queues.length) {
-            throw new IllegalArgumentException("the saved state is for device type " + state.deviceId() + " with " + state.queues().length + " queues, but this device is of type " + device.deviceId() + " with " + queues.length + " queues");
+            throw new IllegalArgumentException("the saved state is for device type " + state.deviceId() + " with "
+                    + state.queues().length + " queues, but this device is of type " + device.deviceId() + " with "
+                    + queues.length + " queues");
         }
         features.restore(state.driverFeatures(), state.deviceFeaturesSel(), state.driverFeaturesSel());
         if ((state.status() & FEATURES_OK) != 0 && !features.acceptable()) {
-            throw new IllegalArgumentException("the guest driver uses features 0x" + Long.toHexString(features.driver()) + ", but this device offers 0x" + Long.toHexString(features.offered()));
+            throw new IllegalArgumentException("the guest driver uses features 0x" + Long.toHexString(features.driver())
+                    + ", but this device offers 0x" + Long.toHexString(features.offered()));
         }
         device.restore(state.device());
         for (int i = 0; i < queues.length; i++) {

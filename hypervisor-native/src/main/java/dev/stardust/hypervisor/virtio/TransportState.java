@@ -53,7 +53,9 @@ record TransportState(
         ByteBuffer in = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
         require(bytes.length >= HEADER_SIZE + Integer.BYTES && in.getLong() == MAGIC, "its header is invalid");
         int version = in.getInt();
-        require(version == VERSION, "its version is " + version + ", but this Stardust release supports only version " + VERSION);
+        require(
+                version == VERSION,
+                "its version is " + version + ", but this Stardust release supports only version " + VERSION);
         int end = bytes.length - Integer.BYTES;
         require(in.getInt(end) == checksum(bytes, end), "its checksum is wrong");
         int deviceId = in.getInt();
@@ -69,7 +71,9 @@ record TransportState(
         int queueCount = in.getInt();
         int deviceBytes = in.getInt();
         require(queueCount >= 0 && queueCount <= MAX_QUEUES, "it has an invalid count of " + queueCount + " queues");
-        require(deviceBytes >= 0 && deviceBytes <= MAX_DEVICE_BYTES, "it has an invalid size of " + deviceBytes + " bytes of device state");
+        require(
+                deviceBytes >= 0 && deviceBytes <= MAX_DEVICE_BYTES,
+                "it has an invalid size of " + deviceBytes + " bytes of device state");
         require(end == HEADER_SIZE + queueCount * QUEUE_SIZE + deviceBytes, "its length is wrong");
         Queue[] queues = new Queue[queueCount];
         for (int i = 0; i < queueCount; i++) {

@@ -133,7 +133,8 @@ final class VirtQueue {
             return false;
         }
         if (pending > size) {
-            throw new VirtioFaultException("the available index " + available + " is " + pending + " ahead of the device's index " + nextAvailable + ", which exceeds the queue size of " + size);
+            throw new VirtioFaultException("the available index " + available + " is " + pending
+                    + " ahead of the device's index " + nextAvailable + ", which exceeds the queue size of " + size);
         }
         long slot = driver + RING_OFFSET + (long) (nextAvailable & (size - 1)) * AVAILABLE_ENTRY_SIZE;
         collect(memory.getU16(slot), chain);
@@ -177,13 +178,16 @@ final class VirtQueue {
 
     private void checkIndirect(boolean nested, int flags, long address, long length) {
         if (!indirectAllowed) {
-            throw new VirtioFaultException("the driver used an indirect descriptor, but that feature was not negotiated");
+            throw new VirtioFaultException(
+                    "the driver used an indirect descriptor, but that feature was not negotiated");
         }
         if (nested || (flags & FLAG_NEXT) != 0) {
-            throw new VirtioFaultException("an indirect descriptor is inside an indirect table or also has the NEXT flag");
+            throw new VirtioFaultException(
+                    "an indirect descriptor is inside an indirect table or also has the NEXT flag");
         }
         if (length == 0 || length % DESCRIPTOR_SIZE != 0 || !memory.contains(address, length)) {
-            throw new VirtioFaultException("an indirect table at guest address 0x" + Long.toHexString(address) + ", length " + length + ", is not in RAM or is not a whole number of descriptors");
+            throw new VirtioFaultException("an indirect table at guest address 0x" + Long.toHexString(address)
+                    + ", length " + length + ", is not in RAM or is not a whole number of descriptors");
         }
     }
 

@@ -88,7 +88,7 @@ class AcpiTablesTest {
     }
 
     @Test
-    void dsdtIsWhatTheCompilerOfIntelMakesOfItsSource() throws IOException {
+    void dsdtMatchesIaslOutput() throws IOException {
         byte[] dsdt = find(AcpiTables.write(memory, TWO_DISKS)).get(2);
         assertEquals(2, dsdt[8]);
         try (InputStream in = AcpiTablesTest.class.getResourceAsStream("/acpi/dsdt.aml")) {

@@ -37,7 +37,7 @@ class AmlTest {
     }
 
     @Test
-    void eisaIdIsThatOfTheSpecification() {
+    void eisaIdMatchesSpecification() {
         assertEquals("0c 41 d0 05 01", hex(Aml.eisaId("PNP0501")));
         assertEquals("0c 41 d0 0c 0c", hex(Aml.eisaId("PNP0C0C")));
     }

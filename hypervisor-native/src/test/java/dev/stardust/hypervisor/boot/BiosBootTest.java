@@ -79,7 +79,7 @@ class BiosBootTest {
     }
 
     @Test
-    void whatABiosDoesNotTakeIsRefused() throws Exception {
+    void biosRejectsInitrdCommandLineAndModules() throws Exception {
         Path path = rom(64 << 10);
         assertRefused("no initrd or kernel command line", () -> load(spec(path, null, "quiet")));
         assertRefused("no initrd or kernel command line", () -> load(spec(path, path, "")));
@@ -99,7 +99,7 @@ class BiosBootTest {
     }
 
     @Test
-    void biosIsToldOfMemoryAboveFourGibibytes() {
+    void biosMemoryMapIncludesRamAboveFourGib() {
         try (GuestMemory large = GuestMemory.create(5L << 30)) {
             SortedMap<String, byte[]> files = BiosBoot.files(
                     new AcpiPlatform(1, 1, List.of(), 23, true),
@@ -116,7 +116,7 @@ class BiosBootTest {
     }
 
     @Test
-    void biosIsToldOfMemoryTablesAndDisks() {
+    void biosReceivesMemoryMapTablesAndBootOrder() {
         List<VirtioSlot> slots =
                 List.of(new VirtioSlot(0xd000_1000L, 0x1000, 6), new VirtioSlot(0xd000_0000L, 0x1000, 5));
         SortedMap<String, byte[]> files = BiosBoot.files(

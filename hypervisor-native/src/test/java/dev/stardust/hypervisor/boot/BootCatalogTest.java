@@ -69,7 +69,7 @@ class BootCatalogTest {
     }
 
     @Test
-    void entriesGoOnInTheNextSector() {
+    void entriesContinueInNextSector() {
         validation(1).add(0x88, 0, 0, 0, 0, 0, 4, 0, 21).add(0x91, 0xef, 70);
         for (int i = 0; i < 70; i++) {
             add(0x88, 0, 0, 0, 0, 0, 1, 0, i);
@@ -97,7 +97,7 @@ class BootCatalogTest {
         "32, 0x77, an entry begins with 0x77",
         "67, 2, beyond its end",
     })
-    void damagedCatalogIsRefusedInWords(int offset, String value, String told) {
+    void damagedCatalogIsRefusedWithReason(int offset, String value, String told) {
         validation(0).add(0x88, 0, 0, 0, 0, 0, 4, 0, 21).add(0x91, 0xef, 1).add(0x88);
         iso.bytes().put(AT + offset, Integer.decode(value).byteValue());
         assertTrue(refusal().contains(told), this::refusal);
@@ -136,7 +136,7 @@ class BootCatalogTest {
         "0x88, 0, 4, 24, beyond its end",
         "0x88, 0, 5, 23, beyond its end",
     })
-    void whatCannotBeBootedIsRefusedInWords(String bootable, int media, int sectors, int lba, String told) {
+    void unbootableEntryIsRefusedWithReason(String bootable, int media, int sectors, int lba, String told) {
         validation(0).add(Integer.decode(bootable), media, 0, 0, 0, 0, sectors, 0, lba);
         String text = assertThrows(
                         BootException.class,
@@ -152,7 +152,7 @@ class BootCatalogTest {
         "0, 0, 0, marked as not bootable",
         "0xef, 0x88, 0, a default boot entry for EFI",
     })
-    void whatNoBiosStartsIsRefusedInWords(String platform, String bootable, int media, String told) {
+    void imageThatBiosCannotBootIsRefusedWithReason(String platform, String bootable, int media, String told) {
         validation(Integer.decode(platform)).add(Integer.decode(bootable), media, 0, 0, 0, 0, 1, 0, 21);
         String text = assertThrows(BootException.class, () -> BootCatalog.checkForBios(iso.image()))
                 .getMessage();
@@ -168,7 +168,7 @@ class BootCatalogTest {
     }
 
     @Property(tries = 3000, seed = "1")
-    void hostileCatalogGivesEntriesOrARefusal(
+    void fuzzedCatalogIsParsedOrRefused(
             @ForAll @Size(max = 40) byte[] junk, @ForAll @IntRange(max = 300) int at, @ForAll boolean sections) {
         iso = new TestIso(24);
         end = AT;

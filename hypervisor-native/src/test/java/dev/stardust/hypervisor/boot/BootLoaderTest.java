@@ -41,7 +41,7 @@ class BootLoaderTest {
     }
 
     @Test
-    void fileTellsItsProtocol() throws Exception {
+    void protocolIsDetectedFromFile() throws Exception {
         assertEquals(ELF_ENTRY, load(PLAIN, Protocol.AUTO));
         assertEquals(0xb0, memory.getU8(ResetVector.ADDRESS));
         assertEquals(PVH_ENTRY, load(TestElf.withNotes(PLAIN, PVH_NOTE), Protocol.AUTO));
@@ -49,7 +49,7 @@ class BootLoaderTest {
     }
 
     @Test
-    void protocolThatIsNamedIsTaken() throws Exception {
+    void explicitProtocolIsUsed() throws Exception {
         assertEquals(ELF_ENTRY, load(TestElf.withNotes(PLAIN, PVH_NOTE), Protocol.ELF64));
         assertEquals(PVH_ENTRY, load(TestElf.withNotes(PLAIN, PVH_NOTE), Protocol.PVH));
         assertEquals(LINUX_ENTRY, load(TestBzImage.of(new byte[0x400]), Protocol.LINUX));
@@ -60,7 +60,7 @@ class BootLoaderTest {
     }
 
     @Test
-    void otherFilesAreRefusedWithWhatIsTaken() {
+    void unknownFormatErrorListsSupportedFormats() {
         for (byte[] bad : new byte[][] {new byte[0], {0x1f, (byte) 0x8b, 8, 0}, new byte[4096]}) {
             assertRefused(bad, Protocol.AUTO, "a Linux bzImage (vmlinuz), a 64-bit ELF file");
         }
@@ -74,7 +74,7 @@ class BootLoaderTest {
 
     @ParameterizedTest
     @EnumSource(names = {"ELF64", "PVH"})
-    void onlyABareKernelIsToldMoreThanTheUserSaid(Protocol protocol) throws Exception {
+    void onlyBareKernelGetsExtraArguments(Protocol protocol) throws Exception {
         load(TestElf.withNotes(PLAIN, PVH_NOTE), protocol);
         assertEquals("quiet", commandLine());
         load(TestElf.withNotes(PLAIN, concat(PVH_NOTE, BARE_NOTE)), protocol);
@@ -95,7 +95,7 @@ class BootLoaderTest {
     }
 
     @Test
-    void commandLineMayFillItsPlaceAndNoMore() {
+    void commandLineIsLimitedToMaximumLength() {
         CommandLine.write(memory, "x".repeat(2047), CommandLine.MAX_BYTES);
         assertEquals("x".repeat(2047), commandLine());
         CommandLine.write(memory, "", CommandLine.MAX_BYTES);

@@ -14,7 +14,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Compares the zero page with what the C compiler makes of {@code <asm/bootparam.h>}. */
+/** Compares the zero page with the layout that the C compiler derives from {@code <asm/bootparam.h>}. */
 class BootParamsTest {
     private static final long MEMORY_BYTES = 64 << 20;
 
@@ -40,7 +40,7 @@ class BootParamsTest {
     Path dir;
 
     @Test
-    void pageOfAnElfKernelIsThatOfTheKernelHeader() throws Exception {
+    void zeroPageOfElfKernelMatchesKernelHeader() throws Exception {
         byte[] expected = compiled(".boot_flag = 0xaa55, .version = 0x20f, .loadflags = 1,"
                 + " .kernel_alignment = 0x1000000, .cmdline_size = 2047,");
         assertArrayEquals(expected, written(BootParams.plainHeader()));
@@ -97,7 +97,7 @@ class BootParamsTest {
     }
 
     @Test
-    void machineOfOneMebibyteHasNoRoomForAKernel() {
+    void oneMibMachineIsTooSmallForKernel() {
         try (GuestMemory memory = GuestMemory.create(1 << 20)) {
             assertTrue(assertThrows(BootException.class, () -> MemoryMap.of(memory))
                     .getMessage()

@@ -61,7 +61,7 @@ class BzImageTest {
     }
 
     @Test
-    void setupSectorsOfZeroAreFour() {
+    void zeroSetupSectorsMeansFour() {
         byte[] image = TestBzImage.of(new byte[0x2000]);
         fields(image).put(0x1f1, (byte) 0);
         assertEquals(5 * 512, parsed(image).kernelOffset());
@@ -88,7 +88,7 @@ class BzImageTest {
         "0x201, 1, 0x65, setup header with an invalid size",
         "0x201, 1, 0x8f, setup header with an invalid size",
         "0x1f1, 1, 3, is truncated",
-        "0x1f1, 1, 255, cut short",
+        "0x1f1, 1, 255, is truncated",
         "0x230, 4, 0, alignment of 0 bytes",
         "0x230, 4, 0x300000, alignment of",
         "0x230, 4, 0x800, alignment of",
@@ -101,7 +101,7 @@ class BzImageTest {
         "0x238, 4, 4, accepts at most 4",
         "0x22c, 4, 0x12fffff, does not fit above the kernel, which ends at 19 MiB",
     })
-    void badFieldIsRefusedInWords(String offset, int width, String value, String told) throws Exception {
+    void badFieldIsRefusedWithReason(String offset, int width, String value, String told) throws Exception {
         byte[] image = TestBzImage.of(KERNEL);
         ByteBuffer fields = fields(image);
         int at = Integer.decode(offset);
@@ -163,7 +163,7 @@ class BzImageTest {
     }
 
     @Property(tries = 300, seed = "1")
-    void cutImageIsRefused(@ForAll @IntRange(max = TestBzImage.KERNEL_OFFSET + 0x200) int length) {
+    void truncatedImageIsRefused(@ForAll @IntRange(max = TestBzImage.KERNEL_OFFSET + 0x200) int length) {
         byte[] cut = Arrays.copyOf(TestBzImage.of(KERNEL), length);
         assertThrows(BootException.class, () -> load(cut, null));
     }

@@ -28,7 +28,7 @@ class Elf64Test {
     Path dir;
 
     @Test
-    void segmentsAndEntryAreThoseOfTheFile() {
+    void segmentsAndEntryMatchFile() {
         try (BootFile file = TestFiles.open(TestElf.of(0x100000, new byte[] {1, 2, 3}, 0x2000));
                 GuestMemory memory = GuestMemory.create(2 << 20)) {
             Elf64 elf = Elf64.parse(file);
@@ -72,7 +72,7 @@ class Elf64Test {
     }
 
     @Test
-    void notesPaddedToEightBytesAreReadSo() {
+    void readsNotesWithEightBytePadding() {
         ByteBuffer in = ByteBuffer.allocate(48).order(ByteOrder.LITTLE_ENDIAN);
         in.putInt(4)
                 .putInt(4)
@@ -89,7 +89,7 @@ class Elf64Test {
     }
 
     @Test
-    void noteThatReachesOutOfItsSegmentIsRefused() {
+    void noteBeyondItsSegmentIsRefused() {
         byte[] elf = TestElf.of(0x100000, new byte[] {1, 2, 3}, 0x2000);
         byte[] notes = TestElf.note("Xen", 18, new byte[4]);
         notes[4] = 5;
@@ -100,7 +100,7 @@ class Elf64Test {
     }
 
     @Property(tries = 2000, seed = "1")
-    void anyBytesAsNotesGiveNotesInBoundsOrARefusal(
+    void fuzzedNotesStayInBoundsOrAreRefused(
             @ForAll @Size(max = 64) byte[] junk, @ForAll @IntRange(max = 3) int keep) {
         // Small numbers in the places of sizes let some of them pass.
         for (int i = 0; i < junk.length; i++) {
@@ -161,7 +161,7 @@ class Elf64Test {
         "104, 8, -1, larger in the file than in memory",
         "104, 8, 0x7fffffffffffffff, kernels load at",
     })
-    void badFieldIsRefusedInWords(int offset, int width, String value, String told) {
+    void badFieldIsRefusedWithReason(int offset, int width, String value, String told) {
         byte[] file = TestElf.of(0x100000, new byte[] {1, 2, 3}, 0x2000);
         ByteBuffer out = ByteBuffer.wrap(file).order(ByteOrder.LITTLE_ENDIAN);
         long bad = Long.decode(value);
@@ -197,7 +197,7 @@ class Elf64Test {
     }
 
     @Test
-    void whatIsNoFileIsNamed() {
+    void errorNamesPathThatIsNotAFile() {
         assertNotOpened(Path.of("no", "such", "kernel"), "cannot read the kernel no/such/kernel: ENOENT");
         assertNotOpened(dir, dir + ": it is not a regular file");
     }
@@ -209,7 +209,7 @@ class Elf64Test {
     }
 
     @Property(seed = "1")
-    void cutFileIsRefused(@ForAll @IntRange(max = 0x1002) int length) {
+    void truncatedFileIsRefused(@ForAll @IntRange(max = 0x1002) int length) {
         byte[] file = TestElf.of(0x100000, new byte[] {1, 2, 3}, 0x2000);
         byte[] cut = java.util.Arrays.copyOf(file, length);
         try (BootFile kernel = TestFiles.open(cut)) {
@@ -218,7 +218,7 @@ class Elf64Test {
     }
 
     @Property(tries = 5000, seed = "1")
-    void changedHeadersGiveSegmentsInBoundsOrARefusal(
+    void fuzzedHeadersStayInBoundsOrAreRefused(
             @ForAll @Size(min = 1, max = 4) byte[] junk, @ForAll @IntRange(max = 119) int at) {
         byte[] file = TestElf.of(0x100000, new byte[] {1, 2, 3}, 0x2000);
         System.arraycopy(junk, 0, file, at, junk.length);

@@ -166,7 +166,7 @@ class GrubConfigTest {
     }
 
     @Test
-    void textThatWouldGrowWithoutEndIsRefused() {
+    void unboundedExpansionIsRefused() {
         String doubling = "set a=x\n" + "set a=$a$a\n".repeat(60) + "menuentry m { linux /k $a; }";
         assertTrue(assertThrows(BootException.class, () -> parse(doubling))
                 .getMessage()
@@ -179,7 +179,7 @@ class GrubConfigTest {
     }
 
     @Property(tries = 3000, seed = "1")
-    void anyTextGivesEntriesOrARefusal(@ForAll @Size(max = 60) List<Word> words) {
+    void fuzzedTextIsParsedOrRefused(@ForAll @Size(max = 60) List<Word> words) {
         StringBuilder text = new StringBuilder();
         words.forEach(word -> text.append(word.text));
         try {

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** ISO images made by Debian's tools with the boot loaders that Debian's CDs have. */
+/** Tests boot entry parsing on ISO images built with Debian's tools and boot loaders. */
 class IsoBootConfigTest {
     private static final Path ISOLINUX = Path.of("/usr/lib/ISOLINUX/isolinux.bin");
     private static final Path LDLINUX = Path.of("/usr/lib/syslinux/modules/bios/ldlinux.c32");
@@ -100,7 +100,7 @@ class IsoBootConfigTest {
     }
 
     @Test
-    void emulatedFloppyAndHardDiskAreToldApartAndRefused() throws Exception {
+    void emulatedFloppyAndHardDiskAreIdentifiedAndRefused() throws Exception {
         Path tree = dir.resolve("floppy");
         Xorriso.put(tree, "floppy.img", new byte[2880 * 512]);
         byte[] disk = new byte[1 << 20];
@@ -152,11 +152,16 @@ class IsoBootConfigTest {
             assertNull(config.extract(iso, rescue, target).initrd());
             String text =
                     assertThrows(BootException.class, () -> config.choose("4")).getMessage();
-            assertEquals("/isolinux/isolinux.cfg has no entry 4. Available entries: 1 (Live system), 2 (rescue), 3 (broken)", text);
+            assertEquals(
+                    "/isolinux/isolinux.cfg has no entry 4. Available entries: 1 (Live system), 2 (rescue), 3 (broken)",
+                    text);
             Path other = Files.createDirectory(dir.resolve("other"));
             text = assertThrows(BootException.class, () -> config.extract(iso, config.choose("broken"), other))
                     .getMessage();
-            assertTrue(text.contains("no file /live/none, although its boot configuration /isolinux/isolinux.cfg refers to it"), text);
+            assertTrue(
+                    text.contains(
+                            "no file /live/none, although its boot configuration /isolinux/isolinux.cfg refers to it"),
+                    text);
         }
     }
 
@@ -206,7 +211,7 @@ class IsoBootConfigTest {
     }
 
     @Test
-    void imageThatStartsNoLinuxSaysWhatWasFound() throws Exception {
+    void imageWithoutLinuxEntryReportsItsConfigurations() throws Exception {
         Path tree = dir.resolve("none");
         Xorriso.put(tree, "readme", ascii("text"));
         try (IsoImage iso = IsoImage.open(Xorriso.make(dir.resolve("a.iso"), tree))) {

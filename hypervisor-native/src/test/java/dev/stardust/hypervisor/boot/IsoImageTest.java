@@ -68,7 +68,7 @@ class IsoImageTest {
     }
 
     @Test
-    void imageWithoutRockRidgeHasTheNamesOfTheStandard() throws Exception {
+    void imageWithoutRockRidgeUsesIso9660Names() throws Exception {
         Path tree = dir.resolve("plain");
         Xorriso.put(tree, "isolinux/vmlinuz", "kernel".getBytes(StandardCharsets.UTF_8));
         Xorriso.put(tree, "isolinux/isolinux.cfg", "config".getBytes(StandardCharsets.UTF_8));
@@ -129,7 +129,7 @@ class IsoImageTest {
         "0x9800, 1, 33, damaged directory record",
         "0x9800, 1, 0, damaged directory record",
     })
-    void damagedImageIsRefusedInWords(String offset, int width, String value, String told) {
+    void damagedImageIsRefusedWithReason(String offset, int width, String value, String told) {
         TestIso iso = new TestIso(24);
         int at = Integer.decode(offset);
         switch (width) {
@@ -149,14 +149,14 @@ class IsoImageTest {
     }
 
     @Test
-    void directoryThatIsItsOwnChildEndsAtTheLastNameOfThePath() {
+    void lookupTerminatesInDirectoryCycle() {
         IsoImage image = new TestIso(24).add("LOOP", TestIso.ROOT, SECTOR, 2).image();
         assertTrue(image.find("/loop".repeat(32)).isPresent());
         assertTrue(image.find("/loop".repeat(31) + "/other").isEmpty());
     }
 
     @Test
-    void shortFileAndForeignFileAreNamed() throws Exception {
+    void shortAndNonIsoFilesAreReported() throws Exception {
         Path file = Files.write(dir.resolve("short"), new byte[100]);
         String text =
                 assertThrows(BootException.class, () -> IsoImage.open(file)).getMessage();
@@ -167,7 +167,7 @@ class IsoImageTest {
     }
 
     @Test
-    void truncatedImageTellsThatItIsIncomplete() throws Exception {
+    void truncatedImageIsReported() throws Exception {
         byte[] all = Files.readAllBytes(Xorriso.make(dir.resolve("x.iso"), tree(), "-R"));
         IsoFile file = TestIso.image(all).file("/many/file-number-299");
         long start = file.extents().get(0).offset();
@@ -176,7 +176,7 @@ class IsoImageTest {
     }
 
     @Test
-    void nameThatGoesOnInItselfIsRefused() throws Exception {
+    void cyclicNameContinuationIsRefused() throws Exception {
         byte[] bytes = Files.readAllBytes(Xorriso.make(dir.resolve("x.iso"), tree(), "-R"));
         ByteBuffer all = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
         int continuation = 'C' | 'E' << 8 | 28 << 16 | 1 << 24;

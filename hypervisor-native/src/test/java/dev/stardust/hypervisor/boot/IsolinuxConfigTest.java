@@ -89,7 +89,7 @@ class IsolinuxConfigTest {
     }
 
     @Test
-    void keywordsMatterNotWhateverTheirCase() {
+    void keywordsAreCaseInsensitive() {
         List<Entry> entries = parse(
                 """
                 DEFAULT Two
@@ -140,7 +140,7 @@ class IsolinuxConfigTest {
     }
 
     @Test
-    void textThatNobodyWritesIsRefused() {
+    void oversizedConfigurationIsRefused() {
         assertTrue(assertThrows(BootException.class, () -> parse("append " + "x".repeat(9000)))
                 .getMessage()
                 .contains("more than 8192 characters"));
@@ -150,7 +150,7 @@ class IsolinuxConfigTest {
     }
 
     @Property(seed = "1")
-    void anyTextGivesEntriesOrARefusal(@ForAll @Size(max = 60) List<Line> lines) {
+    void fuzzedTextIsParsedOrRefused(@ForAll @Size(max = 60) List<Line> lines) {
         StringBuilder text = new StringBuilder();
         lines.forEach(line -> text.append(line.text).append('\n'));
         List<Entry> entries = parse(text.toString());

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Guests that print what they were told by a Multiboot loader, run by KVM. */
+/** Runs guests on KVM that print the boot information from the Multiboot loader. */
 @Tag("kvm")
 @Timeout(480)
 class MultibootBootTest {
@@ -103,13 +103,13 @@ class MultibootBootTest {
             "00000000");
 
     @Test
-    void flatKernelOfVersion1FindsWhatItAsksFor() throws Exception {
+    void flatVersion1KernelGetsBootInformation() throws Exception {
         Path kernel = build("multiboot1", "-m32", "-DFLAGS=0x10003", "-Wl,--oformat=binary");
         assertEquals(VERSION_1, run(load(kernel, "console=none first", twoModules())));
     }
 
     @Test
-    void elfKernelsOfVersion1FindWhatTheyAskFor() throws Exception {
+    void elfVersion1KernelsGetBootInformation() throws Exception {
         Path kernel = build("multiboot1", "-m32", "-DFLAGS=3");
         assertEquals(VERSION_1, run(load(kernel, "console=none first", twoModules())));
     }
@@ -129,28 +129,28 @@ class MultibootBootTest {
     }
 
     @Test
-    void kernelOfVersion2In32BitElfFindsWhatItAsksFor() throws Exception {
+    void elf32Version2KernelGetsBootInformation() throws Exception {
         putRsdp();
         Path kernel = build("multiboot2", "-m32");
         assertEquals(version2(), run(load(kernel, "b=2", twoModules())));
     }
 
     @Test
-    void kernelOfVersion2In64BitElfFindsWhatItAsksFor() throws Exception {
+    void elf64Version2KernelGetsBootInformation() throws Exception {
         putRsdp();
         Path kernel = build("multiboot2");
         assertEquals(version2(), run(load(kernel, "b=2", twoModules())));
     }
 
     @Test
-    void relocatedKernelIsToldWhereItIs() throws Exception {
+    void relocatedKernelGetsItsLoadAddress() throws Exception {
         putRsdp();
         Path kernel = build("multiboot2", "-m32", "-DTAGS=.short 10, 0; .long 24, 0x200000, 0x300000, 0x1000, 1");
         assertEquals(version2("00000015", "00200000"), run(load(kernel, "b=2", twoModules())));
     }
 
     @Test
-    void grubTakesTheSameKernels() throws Exception {
+    void grubAcceptsTheSameKernels() throws Exception {
         Path first = build("multiboot1", "-m32", "-DFLAGS=3");
         Path second = build("multiboot2", "-m32");
         Xorriso.run(List.of("grub-file", "--is-x86-multiboot", first.toString()));
@@ -158,7 +158,7 @@ class MultibootBootTest {
     }
 
     @Test
-    void whatDoesNotFitIsRefusedInWords() throws Exception {
+    void oversizedOrInvalidInputIsRefusedWithReason() throws Exception {
         Path kernel = build("multiboot1", "-m32", "-DFLAGS=3");
         BootModule large = module("large", "x".repeat(3 << 20), "");
         assertTrue(refusal(kernel, "", large).contains("does not fit beside the kernel. The VM has 4 MiB"));
@@ -172,7 +172,7 @@ class MultibootBootTest {
     }
 
     @Test
-    void headerIsSeenWithoutBeingAskedForAndInitrdIsRefused() throws Exception {
+    void headerIsAutoDetectedAndInitrdIsRefused() throws Exception {
         Path kernel = build("multiboot1", "-m32", "-DFLAGS=0x10003", "-Wl,--oformat=binary");
         BootTarget target = new BootTarget(memory, RSDP, "");
         EntryState entry = BootLoader.load(new BootSpec(kernel, null, "", Protocol.AUTO), target);

@@ -106,7 +106,7 @@ class MultibootElfTest {
         "72, 4, 0xff, larger in the file than in memory",
         "72, 4, -1, end below 4 GiB",
     })
-    void badFieldIsRefusedInWords(int offset, int width, String value, String told) {
+    void badFieldIsRefusedWithReason(int offset, int width, String value, String told) {
         byte[] file = elf(32, 0x100000, 0x100010);
         ByteBuffer out = ByteBuffer.wrap(file).order(ByteOrder.LITTLE_ENDIAN);
         int bad = Integer.decode(value);
@@ -131,7 +131,7 @@ class MultibootElfTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 23, 24, 51, 52, 63, 115, 0x2ff})
-    void cutFileIsRefused(int length) {
+    void truncatedFileIsRefused(int length) {
         for (int bits : new int[] {32, 64}) {
             byte[] cut = Arrays.copyOf(elf(bits, 0x100000, 0x100010), length);
             assertThrows(BootException.class, () -> parse(cut));
@@ -139,7 +139,7 @@ class MultibootElfTest {
     }
 
     @Property(tries = 3000, seed = "1")
-    void hostileHeadersGivePiecesInBoundsOrARefusal(
+    void fuzzedHeadersStayInBoundsOrAreRefused(
             @ForAll boolean small, @ForAll @Size(min = 1, max = 8) byte[] junk, @ForAll @IntRange(max = 176) int at) {
         byte[] file = elf(small ? 32 : 64, 0x100000, 0x100010);
         System.arraycopy(junk, 0, file, at, junk.length);

@@ -49,7 +49,7 @@ class MultibootHeaderTest {
     }
 
     @Test
-    void addressesOfVersion1TellWhatIsLoaded() {
+    void version1AddressesDefineLoadedRange() {
         MultibootImage image = image(TestMultiboot.version1(ADDRESSES | 3));
         assertEquals(List.of(new MultibootImage.Piece(LOAD, 0, FILE_BYTES, 2 * FILE_BYTES)), image.pieces());
         assertEquals(LOAD + 16, image.entry());
@@ -59,7 +59,7 @@ class MultibootHeaderTest {
     }
 
     @Test
-    void addressesOfVersion2TellWhatIsLoaded() {
+    void version2AddressesDefineLoadedRange() {
         MultibootImage image = image(TestMultiboot.version2());
         assertEquals(List.of(new MultibootImage.Piece(LOAD, 0, FILE_BYTES, 2 * FILE_BYTES)), image.pieces());
         assertEquals(LOAD + 16, image.entry());
@@ -102,7 +102,7 @@ class MultibootHeaderTest {
     }
 
     @Test
-    void wrongChecksumIsNoHeader() {
+    void headerWithWrongChecksumIsIgnored() {
         byte[] file = TestMultiboot.version1(ADDRESSES);
         file[HEADER + 8]++;
         assertEquals(false, found(file));
@@ -119,7 +119,7 @@ class MultibootHeaderTest {
         "0x18000, Multiboot flag 15",
         "0x00003, not an ELF file",
     })
-    void demandsOfVersion1AreRefusedByName(String flags, String told) {
+    void unsupportedVersion1FeaturesAreRefusedByName(String flags, String told) {
         String text = refusal(TestMultiboot.version1(
                 Integer.decode(flags), LOAD + HEADER, LOAD, 0, LOAD + 2 * FILE_BYTES, LOAD + 16));
         assertTrue(text.contains(told), text);
@@ -135,7 +135,7 @@ class MultibootHeaderTest {
         "11, 0, header tag 11",
         "0x7777, 0, header tag 30583",
     })
-    void demandsOfVersion2AreRefusedByNameUnlessOptional(int type, String word, String told) {
+    void unsupportedVersion2FeaturesAreRefusedUnlessOptional(int type, String word, String told) {
         int[] words = {Integer.decode(word), 0, 0, 0};
         assertTrue(refusal(TestMultiboot.version2(tag(type, 0, words))).contains(told), told);
         assertEquals(LOAD, image(TestMultiboot.version2(tag(type, 1, words))).start());
@@ -152,7 +152,7 @@ class MultibootHeaderTest {
         "22, unknown (Multiboot information type 22)",
         "-1, unknown",
     })
-    void informationThatThereIsNotIsRefusedByNameUnlessOptional(int type, String told) {
+    void unavailableInformationIsRefusedUnlessOptional(int type, String told) {
         assertTrue(refusal(TestMultiboot.version2(tag(1, 0, 1, type))).contains(told), told);
         TestMultiboot.with(
                 TestMultiboot.version2(tag(1, 1, 1, type)),
@@ -170,7 +170,7 @@ class MultibootHeaderTest {
         "2, 0x100000, 0xffffffff, 0x1000, 0xffe000",
         "2, 0x100000, 0x800000, 0x200000, 0x600000",
     })
-    void relocatableKernelGoesWhereItAsks(int preference, String min, String max, String alignment, String expected) {
+    void relocatableKernelLoadsAtPreferredAddress(int preference, String min, String max, String alignment, String expected) {
         MultibootImage image = image(TestMultiboot.version2(tag(
                 10,
                 0,
@@ -183,9 +183,9 @@ class MultibootHeaderTest {
     }
 
     @Test
-    void relocatableKernelWithoutRoomIsRefused() {
+    void relocatableKernelThatDoesNotFitIsRefused() {
         String text = refusal(TestMultiboot.version2(tag(10, 0, 0x100000, 0x101fff, 1, 2)));
-        assertTrue(text.contains("takes 8192 bytes between 0x100000 and 0x101fff"), text);
+        assertTrue(text.contains("needs 8192 bytes between 0x100000 and 0x101fff"), text);
     }
 
     @ParameterizedTest
@@ -201,7 +201,7 @@ class MultibootHeaderTest {
         "0xfffff840, 0xfffff800, 0, 0, 0xfffff800, end below 4 GiB",
         "0x20, 0xffffffff, 0, 0, 0, kernels must load at",
     })
-    void badAddressesAreRefusedInWords(
+    void badAddressesAreRefusedWithReason(
             String header, String load, String loadEnd, String bssEnd, String entry, String told) {
         String text = refusal(TestMultiboot.version1(
                 ADDRESSES,
@@ -225,7 +225,7 @@ class MultibootHeaderTest {
         "20, 0x7fffffff, tag of 2147483647 bytes",
         "20, 20, header tag 2 with 20 of 24",
     })
-    void damagedHeaderOfVersion2IsRefusedInWords(int offset, String value, String told) {
+    void damagedVersion2HeaderIsRefusedWithReason(int offset, String value, String told) {
         byte[] file = TestMultiboot.version2();
         ByteBuffer out = ByteBuffer.wrap(file).order(ByteOrder.LITTLE_ENDIAN);
         out.putInt(HEADER + offset, Integer.decode(value));
@@ -235,7 +235,7 @@ class MultibootHeaderTest {
     }
 
     @Property(tries = 3000, seed = "1")
-    void hostileHeaderGivesPiecesInBoundsOrARefusal(
+    void fuzzedHeaderStaysInBoundsOrIsRefused(
             @ForAll boolean second, @ForAll @Size(min = 1, max = 8) byte[] junk, @ForAll @IntRange(max = 100) int at) {
         byte[] file = second
                 ? TestMultiboot.version2(tag(10, 0, 0x100000, 0x800000, 0x1000, 1), tag(1, 0, 1, 6))

@@ -56,12 +56,12 @@ class MultibootInfoTest {
     }
 
     @Test
-    void structureOfVersion1IsThatOfTheSpecification() {
+    void version1StructureMatchesSpecification() {
         assertEquals(VERSION_1, information(TestMultiboot.version1(1 << 16), 0x1000));
     }
 
     @Test
-    void tagsOfVersion2AreThoseOfTheSpecification() {
+    void version2TagsMatchSpecification() {
         byte[] demandsAll = TestMultiboot.tag(1, 0, 1, 2, 3, 4, 6, 15, 21);
         byte[] relocatable = TestMultiboot.tag(10, 0, 0x100000, 0x1000000, 1, 0);
         assertEquals(VERSION_2, information(TestMultiboot.version2(demandsAll, relocatable), 0x1000));

@@ -21,7 +21,7 @@ class PvhBootTest {
     Path dir;
 
     @Test
-    void startInformationIsThatOfTheSpecification() throws Exception {
+    void startInfoMatchesSpecification() throws Exception {
         Path initrd = Files.write(dir.resolve("initrd"), new byte[0x1234]);
         try (GuestMemory memory = GuestMemory.create(MEMORY_BYTES)) {
             EntryState entry = load(memory, ENTRY_64, initrd);

@@ -14,7 +14,7 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.constraints.IntRange;
 
-/** Obeys the script as a BIOS does, and looks at the tables where they then are. */
+/** Executes the ACPI table loader script as a BIOS would, and checks the relocated tables. */
 class TableLoaderTest {
     private static final AcpiPlatform PLATFORM =
             new AcpiPlatform(2, 3, List.of(new VirtioSlot(0xd000_0000L, 0x1000, 5)), 23, true);
@@ -24,7 +24,7 @@ class TableLoaderTest {
     private final Map<String, Integer> places = new HashMap<>();
 
     @Property(tries = 200, seed = "1")
-    void tablesPointToEachOtherWhereverTheyAre(
+    void tablePointersAreValidAfterRelocation(
             @ForAll @IntRange(min = 1, max = 0x3fff_ffff) int tables,
             @ForAll @IntRange(min = 1, max = 0xfff) int rsdp) {
         obey(tables << 6 & 0x7fff_ffc0, 0xf0000 + (rsdp << 4));

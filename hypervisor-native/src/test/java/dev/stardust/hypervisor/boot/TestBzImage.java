@@ -3,7 +3,7 @@ package dev.stardust.hypervisor.boot;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
-/** Makes bzImages for tests: the header of a kernel of today, and a kernel of few bytes. */
+/** Builds bzImage files for tests, with a modern header and a tiny kernel. */
 final class TestBzImage {
     static final long PREFERRED = 0x100_0000;
     static final int INIT_SIZE = 0x30_0000;

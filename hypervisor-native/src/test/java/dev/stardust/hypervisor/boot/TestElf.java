@@ -4,7 +4,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 
-/** Makes ELF files for tests. */
+/** Builds ELF files for tests. */
 public final class TestElf {
     /** Where the code starts in the file. */
     public static final int CODE_OFFSET = 0x1000;

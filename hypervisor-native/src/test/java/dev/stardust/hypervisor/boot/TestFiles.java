@@ -4,7 +4,7 @@ import dev.stardust.hypervisor.libc.Libc;
 import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 
-/** Files to boot from that are in memory, for tests that need many. */
+/** Creates in-memory boot files for tests that need many of them. */
 final class TestFiles {
     private TestFiles() {}
 

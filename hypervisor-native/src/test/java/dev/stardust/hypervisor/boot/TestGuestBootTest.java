@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Runs the test guest by each of its entries. */
+/** Boots the test guest through each of its entry points. */
 @Tag("kvm")
 class TestGuestBootTest {
     private static final int COM1 = 0x3f8;

@@ -5,7 +5,7 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
-/** An ISO image made by hand, sector by sector, for what no tool makes. */
+/** Builds an ISO image sector by sector, for cases that no tool can produce. */
 final class TestIso {
     static final int SECTOR = IsoImage.SECTOR_BYTES;
     static final int CATALOG = 20;

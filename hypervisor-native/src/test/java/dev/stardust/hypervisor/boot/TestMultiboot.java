@@ -4,7 +4,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.function.Function;
 
-/** Makes kernels with Multiboot headers for tests, of 4096 bytes whose header is at 64. */
+/** Builds 4096-byte test kernels with a Multiboot header at offset 64. */
 final class TestMultiboot {
     static final int HEADER = 64;
     static final int FILE_BYTES = 4096;

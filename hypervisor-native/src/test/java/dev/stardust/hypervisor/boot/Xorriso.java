@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/** Makes ISO images with Debian's tools. */
+/** Builds ISO images with xorriso and Debian's other tools. */
 public final class Xorriso {
     private Xorriso() {}
 

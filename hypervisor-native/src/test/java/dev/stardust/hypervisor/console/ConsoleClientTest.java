@@ -17,7 +17,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a client's socket tells before the loop hears of it. */
+/** Tests how a console client detects a disconnect before the event loop reports it. */
 class ConsoleClientTest {
     @TempDir
     Path dir;
@@ -44,7 +44,7 @@ class ConsoleClientTest {
     }
 
     @Test
-    void clientThatLeftWhileItWasWrittenToIsGoneOnceItsTypingIsRead() throws Exception {
+    void clientDisconnectedDuringWriteIsRemovedAfterItsInputIsRead() throws Exception {
         program.write(ByteBuffer.wrap("typed".getBytes(StandardCharsets.US_ASCII)));
         program.close();
         output.append((byte) 'x');
@@ -57,7 +57,7 @@ class ConsoleClientTest {
     }
 
     @Test
-    void clientThatLeftWithoutHavingReadIsGoneByReading() throws Exception {
+    void disconnectWithUnreadOutputIsDetectedByRead() throws Exception {
         output.append((byte) 'x');
         client.write(output);
         program.close();

@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ConsoleContractTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void allThatIsTypedComesAndAClientThatDoesNotReadDelaysNobody(boolean linux, @TempDir Path folder)
+    void deliversAllInputAndStalledClientBlocksNobody(boolean linux, @TempDir Path folder)
             throws Exception {
         Path path = folder.resolve("s");
         byte[] keys = new byte[3 * InputQueue.CAPACITY];

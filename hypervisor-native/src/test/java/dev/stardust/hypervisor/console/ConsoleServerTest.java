@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 @Timeout(60)
 class ConsoleServerTest {
-    /** A log in memory. */
+    /** An in-memory console log. */
     private static final class HeapLog implements ConsoleBackend {
         private final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
 
@@ -130,7 +130,7 @@ class ConsoleServerTest {
     }
 
     @Test
-    void everyClientAndTheLogSeeWhatIsPrinted() throws Exception {
+    void outputReachesAllClientsAndLog() throws Exception {
         assertEquals("rw-------", PosixFilePermissions.toString(Files.getPosixFilePermissions(socket)));
         print("before ");
         try (SocketChannel a = attach();
@@ -148,7 +148,7 @@ class ConsoleServerTest {
     }
 
     @Test
-    void whatIsTypedReachesTheGuestInOrder() throws Exception {
+    void inputReachesGuestInOrder() throws Exception {
         try (SocketChannel client = attach()) {
             write(client, "root\n");
             assertEquals("root\n", fetch(5));
@@ -157,7 +157,7 @@ class ConsoleServerTest {
     }
 
     @Test
-    void typingWaitsForAGuestThatDoesNotFetch() throws Exception {
+    void inputWaitsUntilGuestReads() throws Exception {
         byte[] much = new byte[4 << 20];
         for (int i = 0; i < much.length; i++) {
             much[i] = (byte) ('a' + i % 23);
@@ -180,7 +180,7 @@ class ConsoleServerTest {
     }
 
     @Test
-    void whatWasTypedBeforeAClientLeftIsNotLost() throws Exception {
+    void inputSurvivesClientDisconnect() throws Exception {
         String text = "x".repeat(3 * InputQueue.CAPACITY);
         SocketChannel client = attach();
         write(client, text);
@@ -191,7 +191,7 @@ class ConsoleServerTest {
     }
 
     @Test
-    void clientThatTypesNoMoreStillSees() throws Exception {
+    void clientWithClosedInputStillReceivesOutput() throws Exception {
         try (SocketChannel client = attach()) {
             write(client, "ls\n");
             client.shutdownOutput();
@@ -202,7 +202,7 @@ class ConsoleServerTest {
     }
 
     @Test
-    void clientThatDoesNotKeepUpSkipsAndDelaysNobody() throws Exception {
+    void slowClientSkipsOutputAndBlocksNobody() throws Exception {
         byte[] block = new byte[1000];
         try (SocketChannel slow = attach();
                 SocketChannel fast = attach()) {
@@ -242,7 +242,7 @@ class ConsoleServerTest {
     }
 
     @Test
-    void moreClientsThanThereIsRoomForAreRefused() throws Exception {
+    void clientsBeyondLimitAreRefused() throws Exception {
         SocketChannel[] clients = new SocketChannel[ConsoleServer.MAX_CLIENTS];
         for (int i = 0; i < clients.length; i++) {
             clients[i] = attach();
@@ -257,7 +257,7 @@ class ConsoleServerTest {
     }
 
     @Test
-    void whatWasTypedBeforeTheSocketWasClosedCanStillBeFetched() throws Exception {
+    void bufferedInputIsReadableAfterClose() throws Exception {
         String text = "x".repeat(InputQueue.CAPACITY);
         try (SocketChannel client = attach()) {
             write(client, text);
@@ -268,7 +268,7 @@ class ConsoleServerTest {
     }
 
     @Test
-    void closingDetachesEverybodyAndOthersGoOn() throws Exception {
+    void closeDetachesClientsAndLeavesOtherConsolesRunning() throws Exception {
         Path other = dir.resolve("other.sock");
         try (ConsoleServer second = new ConsoleServer(other, log, loop)) {
             try (SocketChannel client = attach();

@@ -47,7 +47,7 @@ class CpuTemplateTest {
             CpuidLeaf.of(0x8000_0008, 0x3028, 0, 0, 0)));
 
     @Test
-    void hostIsTheHost() {
+    void hostTemplateKeepsHostFeatures() {
         Cpuid nested = ICE_LAKE.map(leaf -> switch (leaf.function()) {
             case 1 -> leaf.with(leaf.eax(), leaf.ebx(), leaf.ecx() | 1 << 5, leaf.edx());
             case 0x8000_0001 -> leaf.with(leaf.eax(), leaf.ebx(), leaf.ecx() | 1 << 2, leaf.edx());
@@ -109,13 +109,13 @@ class CpuTemplateTest {
     }
 
     @Test
-    void guestOfALevelMovesToOlderCpusThatHaveIt() {
+    void guestMigratesToOlderCpuThatSupportsItsLevel() {
         assertTrue(ICE_LAKE.missingOn(NEHALEM).contains("BASIC_ECX"));
         assertNull(CpuTemplate.X86_64_V2.applyTo(ICE_LAKE).forVcpu(0, 2).missingOn(NEHALEM));
     }
 
     @Test
-    void hostBelowTheLevelIsRefusedWithWhatItLacks() {
+    void hostBelowLevelIsRefusedWithMissingFeature() {
         assertEquals(
                 0x81b8_2201, CpuTemplate.X86_64_V2.applyTo(NEHALEM).leaf(1, 0).ecx());
         String text = assertThrows(KvmException.class, () -> CpuTemplate.X86_64_V3.applyTo(NEHALEM))
@@ -145,13 +145,13 @@ class CpuTemplateTest {
 
     @ParameterizedTest
     @EnumSource
-    void templateOfATemplateIsItself(CpuTemplate template) {
+    void applyingTemplateIsIdempotent(CpuTemplate template) {
         Cpuid once = template.applyTo(ICE_LAKE);
         assertEquals(once.leaves(), template.applyTo(once).leaves());
     }
 
     @Test
-    void aHostIsToldWhichLevelsItLacks() {
+    void reportsLevelsThatHostLacks() {
         assertEquals(List.of(), CpuTemplate.lackedBy(ICE_LAKE));
         assertEquals(List.of(CpuTemplate.X86_64_V3), CpuTemplate.lackedBy(NEHALEM));
     }

@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Lists are those of an Intel and an AMD server, cut to the leaves that matter here. */
+/** Tests the vCPU topology with the relevant CPUID leaves of an Intel and an AMD server. */
 class CpuTopologyTest {
     private static final int HTT = 1 << 28;
 
@@ -81,7 +81,7 @@ class CpuTopologyTest {
     }
 
     @Test
-    void everyVcpuIsToldOfTheHypervisor() {
+    void everyVcpuHasHypervisorBit() {
         assertEquals(0xfffa_fbff, INTEL.forVcpu(1, 2).leaf(1, 0).ecx());
     }
 
@@ -92,7 +92,7 @@ class CpuTopologyTest {
     }
 
     @Test
-    void listSurvivesTheKernelsStructure() {
+    void leavesRoundTripThroughKernelStruct() {
         assertEquals(INTEL.leaves(), Cpuid.copyOf(INTEL.struct()).leaves());
     }
 }

@@ -15,7 +15,7 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Lets the C compiler say what {@code <linux/kvm.h>} looks like and compares every number we have. */
+/** Compares all our KVM constants and offsets with the compiled {@code <linux/kvm.h>}. */
 class KvmLayoutTest {
     @TempDir
     Path dir;

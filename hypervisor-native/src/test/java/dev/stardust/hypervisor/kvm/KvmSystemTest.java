@@ -24,7 +24,7 @@ class KvmSystemTest {
     Path dir;
 
     @Test
-    void missingDeviceSaysHowToGetIt() {
+    void missingDeviceErrorExplainsFix() {
         Path device = dir.resolve("kvm");
         KvmException e = assertThrows(KvmException.class, () -> KvmDevice.open(device));
         assertEquals(Errno.ENOENT, e.errno());
@@ -33,7 +33,7 @@ class KvmSystemTest {
     }
 
     @Test
-    void forbiddenDeviceNamesOwnerModeAndWhatToDo() throws Exception {
+    void permissionErrorNamesOwnerModeAndFix() throws Exception {
         Path device = Files.createFile(dir.resolve("kvm"));
         Files.setPosixFilePermissions(device, PosixFilePermissions.fromString("rw-r-----"));
         String owner = Files.getOwner(device).getName();
@@ -109,7 +109,7 @@ class KvmSystemTest {
     }
 
     @Test
-    void everyVcpuMayBeGivenWhatTheHostOffers() {
+    void everyVcpuAcceptsHostCpuid() {
         try (KvmSystem kvm = KvmSystem.open();
                 KvmVm vm = kvm.createVm()) {
             vm.createIrqchip();

@@ -64,7 +64,7 @@ class MsrRestoreTest {
     }
 
     @Test
-    void theTscComesFirstAndItsDeadlineLast() {
+    void restoresTscFirstAndDeadlineLast() {
         Vcpu vcpu = new Vcpu(Map.of(0x6e0, 0L, 0x174, 0L, 0x10, 0L));
         MsrRestore.put(saved(0x6e0, 9, 0x174, 8, 0x10, 7), vcpu);
         assertEquals(List.of(0x10, 0x174, 0x6e0), List.copyOf(vcpu.set.keySet()));
@@ -72,7 +72,7 @@ class MsrRestoreTest {
     }
 
     @Test
-    void whatTheGuestWouldNotMissIsLeftOut() {
+    void skipsRejectedMsrsThatGuestDoesNotNeed() {
         Vcpu vcpu = new Vcpu(Map.of(0x174, 0L, 0x1a0, 5L, 0x345, 1L, 0x175, 0L), 0x1a0, 0x345);
         // Unknown but never used; unchangeable but the same; a word on the CPU's counters.
         MsrRestore.put(saved(0x174, 1, 0xda0, 0, 0x1a0, 5, 0x345, 0x20c5, 0x175, 2), vcpu);
@@ -80,11 +80,12 @@ class MsrRestoreTest {
     }
 
     @Test
-    void whatItMayNeedIsNamed() {
+    void errorNamesRejectedMsrThatGuestMayNeed() {
         Vcpu vcpu = new Vcpu(Map.of(0x174, 0L, 0x1a0, 5L), 0x1a0);
         assertTrue(refusal(vcpu, saved(0x174, 1, 0xda0, 3))
                 .contains("MSR 0xda0 = 0x3 of the saved guest, because it does not support"));
-        assertTrue(refusal(vcpu, saved(0x1a0, 6)).endsWith("rejects the CPU register MSR 0x1a0 = 0x6 of the saved guest"));
+        assertTrue(
+                refusal(vcpu, saved(0x1a0, 6)).endsWith("rejects the CPU register MSR 0x1a0 = 0x6 of the saved guest"));
     }
 
     private static String refusal(Vcpu vcpu, UnsafeBuffer msrs) {

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 @Tag("kvm")
 class RegisterDumpTest {
     @Test
-    void tellsWhereANewVcpuStarts() {
+    void dumpShowsResetStateOfNewVcpu() {
         try (KvmVm vm = KvmSystem.shared().createVm()) {
             RegisterDump registers = RegisterDump.of(vm.createVcpu(0));
             assertEquals(0xfff0, registers.rip());

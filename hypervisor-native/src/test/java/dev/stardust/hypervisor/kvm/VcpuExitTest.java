@@ -15,7 +15,7 @@ class VcpuExitTest {
     }
 
     @Test
-    void failuresAreDescribedWithWhatTheKernelTells() {
+    void failureDescriptionsIncludeKernelDetails() {
         run.putInt(KvmRunLayout.Internal.SUBERROR, 1);
         assertEquals(
                 "KVM_EXIT_INTERNAL_ERROR (suberror 1, an instruction could not be emulated)",
@@ -32,7 +32,7 @@ class VcpuExitTest {
     }
 
     @Test
-    void memoryAccessOfAnyWidthIsCutToItsBytes() {
+    void mmioValueIsTruncatedToAccessWidth() {
         reason(6);
         run.putLong(KvmRunLayout.Mmio.PHYS_ADDR, 0xd000_0050L);
         run.putLong(KvmRunLayout.Mmio.DATA, 0x8877_6655_4433_2211L);

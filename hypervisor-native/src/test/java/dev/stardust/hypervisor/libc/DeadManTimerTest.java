@@ -41,7 +41,7 @@ class DeadManTimerTest {
     }
 
     @Test
-    void itKillsAlsoAStoppedProcessUnlessItIsCleared() throws IOException, InterruptedException {
+    void killsStoppedProcessUnlessDisarmed() throws IOException, InterruptedException {
         assertEquals(BY_SIGKILL, statusOf("frozen"));
         assertEquals(0, statusOf("cleared"));
     }

@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 
 final class JvmOptionsTest {
     @Test
-    void onlyVersionsThatKnowItAreToldThatNativeAccessIsWanted() {
+    void nativeAccessOptionsAreAddedOnlyForNewJvms() {
         assertEquals(3, JvmOptions.ofNative(23).size());
         assertTrue(JvmOptions.ofNative(25).contains("--enable-native-access=ALL-UNNAMED"));
     }

@@ -48,7 +48,7 @@ class LibcTest {
     }
 
     @Test
-    void epollTellsWhichDescriptorIsReady() {
+    void epollReportsReadyDescriptor() {
         try (Epoll epoll = new Epoll(4);
                 EventFd a = new EventFd();
                 EventFd b = new EventFd()) {
@@ -95,7 +95,7 @@ class LibcTest {
     }
 
     @Test
-    void timerGoesOffOnceForEachTimeItIsSet() {
+    void timerFiresOncePerSet() {
         try (Epoll epoll = new Epoll(1);
                 TimerFd timer = new TimerFd()) {
             epoll.addEdge(timer.fd(), 1);

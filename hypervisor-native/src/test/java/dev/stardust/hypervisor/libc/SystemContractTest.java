@@ -32,7 +32,7 @@ class SystemContractTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void aSocketReplacesOnlyAStaleOne(boolean linux) throws IOException {
+    void listenerReplacesOnlyStaleSocket(boolean linux) throws IOException {
         Path path = folder.resolve("s");
         listener(linux, path).close();
         try (LocalListener listener = listener(linux, path)) {
@@ -49,7 +49,7 @@ class SystemContractTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void bytesGoBothWaysUntilItHangsUp(boolean linux) throws Exception {
+    void transfersBothWaysUntilDisconnect(boolean linux) throws Exception {
         Path path = folder.resolve("s");
         try (LocalListener listener = listener(linux, path);
                 SocketChannel client = SocketChannel.open(UnixDomainSocketAddress.of(path));
@@ -69,7 +69,7 @@ class SystemContractTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void aProcessHasOneStartUntilItEnds(boolean linux) throws Exception {
+    void processStartTimeIsStableUntilExit(boolean linux) throws Exception {
         HostFacts facts = linux ? new LinuxFacts() : new JavaFacts();
         Process child = new ProcessBuilder("sleep", "60").start();
         try {

@@ -16,7 +16,7 @@ class UnixSocketTest {
     Path dir;
 
     @Test
-    void bytesGoBothWaysAndTheEndIsSeen() {
+    void transfersBothWaysAndDetectsEndOfStream() {
         Path path = dir.resolve("s");
         int server = UnixSocket.listen(path, 4);
         assertEquals(-Errno.EAGAIN, UnixSocket.accept(server));
@@ -58,7 +58,7 @@ class UnixSocketTest {
     }
 
     @Test
-    void connectingWhereNobodyListensFails() {
+    void connectWithoutListenerFails() {
         UnixAddress nowhere = UnixAddress.of(dir.resolve("nothing").toString());
         assertEquals(-Errno.ENOENT, UnixSocket.connect(nowhere));
     }
@@ -84,7 +84,7 @@ class UnixSocketTest {
     }
 
     @Test
-    void epollInsideAnEpollTellsOfEachNewEventOnce() {
+    void nestedEpollReportsEachEventOnce() {
         int server = UnixSocket.listen(dir.resolve("s"), 4);
         int client = UnixSocket.connect(UnixAddress.of(dir.resolve("s").toString()));
         int accepted = UnixSocket.accept(server);
@@ -115,7 +115,7 @@ class UnixSocketTest {
     }
 
     @Test
-    void aSocketWhoseFileIsThereNeedNotListen() {
+    void socketFileDoesNotImplyListener() {
         Path path = dir.resolve("a b");
         UnixAddress address = UnixAddress.of(path.toString());
         int fd = Libc.C.socket(UnixAddress.AF_UNIX, 1, 0);

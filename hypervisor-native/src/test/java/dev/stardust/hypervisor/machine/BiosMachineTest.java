@@ -96,7 +96,7 @@ class BiosMachineTest {
     }
 
     @Test
-    void whatIsTypedAtTheConsoleIsTypedAtTheBios() throws Exception {
+    void consoleInputReachesBios() throws Exception {
         Path socket = dir.resolve("console");
         start(SEABIOS, driveWith("typed"), socket);
         try (SocketChannel console = SocketChannel.open(UnixDomainSocketAddress.of(socket))) {
@@ -132,7 +132,7 @@ class BiosMachineTest {
     }
 
     @Test
-    void stateOfSuchAMachineIsNotSaved() throws Exception {
+    void biosMachineCannotBeSaved() throws Exception {
         start(SEABIOS, List.of(), null);
         get(machine.pause());
         ExecutionException e = assertThrows(ExecutionException.class, () -> get(machine.saveState()));

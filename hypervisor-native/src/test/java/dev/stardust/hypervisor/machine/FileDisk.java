@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import org.agrona.concurrent.UnsafeBuffer;
 
-/** A disk that is a plain file. */
+/** A disk backend that is stored in a plain file. */
 final class FileDisk implements BlockBackend {
     private final FileChannel file;
     private final long sizeBytes;

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A guest for whose writes the host has no space. */
+/** Tests a guest that writes while the host's disk is full. */
 @Tag("kvm")
 class FullDiskMachineTest {
     private static final int MEMORY_MIB = 16;
@@ -53,7 +53,7 @@ class FullDiskMachineTest {
     }
 
     @Test
-    void itRunsAndSaysWhatItWaitsForAndGoesOnWhereThereIsSpace() throws Exception {
+    void reportsWaitForDiskSpaceAndContinuesWhenSpaceIsFree() throws Exception {
         HeapDisk full = new HeapDisk(DISK_BYTES);
         full.failWith(new BackendFullException(new IOException("the disk is full")));
         BootSpec boot = BootSpec.of(

@@ -35,7 +35,7 @@ class HopChainTest {
     Path dir;
 
     @Test
-    void guestThatLivesByTimerInterruptsGoesOnFromProcessToProcess() throws Exception {
+    void timerGuestSurvivesRepeatedRestoresAcrossProcesses() throws Exception {
         Path kernel = TestGuests.build("timer", dir);
         try (HopProcess one = new HopProcess(dir, 8);
                 HopProcess two = new HopProcess(dir, 8)) {
@@ -71,7 +71,7 @@ class HopChainTest {
     }
 
     @Test
-    void guestThatChecksItsMemoryAndDiskFindsNothingWrongFromProcessToProcess() throws Exception {
+    void memoryAndDiskStayIntactAcrossRepeatedRestores() throws Exception {
         Path kernel = TestGuests.testGuest(dir);
         byte[] image = new byte[2 << 20];
         new Random(5).nextBytes(image);

@@ -16,8 +16,8 @@ import java.util.concurrent.TimeUnit;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * One side of a machine's way through several processes: a program that holds at most one machine and does one order a
- * line, each answered by a line {@code ok ...} or {@code failed ...}.
+ * A helper program for tests that move a machine between processes. It holds at most one machine, reads one command per
+ * line, and replies with {@code ok ...} or {@code failed ...}.
  */
 final class HopHelper {
     private final Path folder;

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** A {@link HopHelper} in a JVM of its own. */
+/** Runs a {@link HopHelper} in a separate JVM. */
 final class HopProcess implements AutoCloseable {
     private final Process process;
     private final PrintStream orders;

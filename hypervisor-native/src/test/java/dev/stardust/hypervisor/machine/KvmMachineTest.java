@@ -91,7 +91,7 @@ class KvmMachineTest {
     }
 
     @Test
-    void guestPrintsItsCommandLineAndEnds() throws Exception {
+    void guestPrintsItsCommandLineAndExits() throws Exception {
         KvmMachine machine = machine("hello");
         assertEquals(Phase.CREATED, machine.statusNow().phase());
         get(machine.resume());
@@ -117,7 +117,7 @@ class KvmMachineTest {
     }
 
     @Test
-    void pausedGuestStandsStillAndResumedGuestGoesOn() throws Exception {
+    void pauseStopsGuestAndResumeContinuesIt() throws Exception {
         KvmMachine machine = machine("counter");
         get(machine.resume());
         await("counting", () -> counter(machine, 0) > 1000);
@@ -132,7 +132,7 @@ class KvmMachineTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"counter", "echo", "timer"})
-    void noKickIsLostAtWhateverMomentItComes(String guest) throws Exception {
+    void noVcpuKickIsLost(String guest) throws Exception {
         KvmMachine machine = machine(guest);
         Random random = new Random(7);
         for (int i = 0; i < 300; i++) {
@@ -151,7 +151,7 @@ class KvmMachineTest {
     }
 
     @Test
-    void ordersInFlightAreDoneInTurn() throws Exception {
+    void concurrentOperationsRunInOrder() throws Exception {
         KvmMachine machine = machine("counter");
         CompletionStage<Void> last = null;
         for (int i = 0; i < 200; i++) {
@@ -167,7 +167,7 @@ class KvmMachineTest {
     }
 
     @Test
-    void stateSavedInTheMiddleOfPortAndMemoryAccessesGoesOnInAnotherMachine() throws Exception {
+    void stateSavedDuringIoResumesInAnotherMachine() throws Exception {
         KvmMachine machine = machine("echo");
         for (int hop = 0; hop < 30; hop++) {
             get(machine.resume());
@@ -180,7 +180,7 @@ class KvmMachineTest {
     }
 
     @Test
-    void timerTicksOnInAnotherMachine() throws Exception {
+    void timerContinuesAfterRestore() throws Exception {
         KvmMachine machine = machine("timer");
         for (int hop = 0; hop < 20; hop++) {
             get(machine.resume());
@@ -234,7 +234,7 @@ class KvmMachineTest {
     }
 
     @Test
-    void copyKeptUpByTheDirtyLogOfARunningGuestIsExact() throws Exception {
+    void liveCopyFromDirtyLogIsExact() throws Exception {
         KvmMachine machine = machine("dirty");
         int size = MEMORY_MIB << 20;
         UnsafeBuffer memory = new UnsafeBuffer(machine.memory().address(), size);
@@ -262,7 +262,7 @@ class KvmMachineTest {
     }
 
     @Test
-    void ramStartsFromABaseAndLeavesItAlone() throws Exception {
+    void ramStartsFromBaseWithoutModifyingIt() throws Exception {
         KvmMachine first = machine("counter");
         get(first.resume());
         await("counting", () -> counter(first, 0) > 1000);
@@ -336,15 +336,15 @@ class KvmMachineTest {
     }
 
     @Test
-    void specThatCannotBeBuiltIsRefusedInWords() {
+    void invalidSpecIsRefusedWithReason() {
         Path log = dir.resolve("serial.log");
         MachineSpec good = MachineSpec.of("a", 8, log);
         assertRefused(MachineSpec.of("a", 0, log), "0 MiB");
         assertRefused(MachineSpec.of("a", (4 << 20) + 1, log), "must be 1 to 4194304 MiB, not 4194305 MiB");
-        assertRefused(good.withCpus(0, CpuTemplate.HOST), "0 vCPUs");
-        assertRefused(good.withCpus(33, CpuTemplate.HOST), "33 vCPUs");
+        assertRefused(good.withCpus(0, CpuTemplate.HOST), "vCPUs must be 1 to 32, not 0");
+        assertRefused(good.withCpus(33, CpuTemplate.HOST), "vCPUs must be 1 to 32, not 33");
         assertRefused(MachineSpec.of("", 8, log), "name");
-        assertRefused(good.withDisks(List.of(new Disk("d", false))), "1 disks are specified, 0 given");
+        assertRefused(good.withDisks(List.of(new Disk("d", false))), "1 disks are specified, but 0 disk backends were provided");
         assertRefused(good.withBoot(BootSpec.of(dir.resolve("no"), "")), "cannot read the kernel");
         assertRefused(good.withBase(dir.resolve("no")), "base");
         assertRefused(MachineSpec.of("a", 8, dir.resolve("no").resolve("log")), "serial log");
@@ -368,7 +368,7 @@ class KvmMachineTest {
     }
 
     @Test
-    void nothingIsLeftOpenByMachinesThatCameAndWent() throws Exception {
+    void destroyedMachinesLeakNoResources() throws Exception {
         for (int i = 0; i < 3; i++) {
             cycle();
         }
@@ -411,7 +411,7 @@ class KvmMachineTest {
     }
 
     @Test
-    void operationsOutOfTurnAreRefusedInWords() throws Exception {
+    void operationsInWrongPhaseAreRefusedWithReason() throws Exception {
         KvmMachine machine = machine("counter");
         assertTrue(failure(machine.pause()).contains("cannot pause machine test: it has not been started"));
         assertTrue(failure(machine.saveState()).contains("it is not paused"));

@@ -53,7 +53,7 @@ class KvmProofTest {
     }
 
     @Test
-    void whatTheProcessFoundOutIsTaken() {
+    void parsesProbeResult() {
         assertEquals(new KvmSupport(true, true, ""), answer("echo 'true true '"));
         assertEquals(
                 new KvmSupport(true, true, "", List.of(CpuTemplate.X86_64_V3)),
@@ -68,7 +68,7 @@ class KvmProofTest {
         "echo true true; exit 3, exited with code 3",
         "true, exited with code 0",
     })
-    void aKvmThatHangsOrEndsTheProcessIsNotUsed(String script, String why) {
+    void kvmIsUnusableIfProbeHangsOrCrashes(String script, String why) {
         KvmSupport found = answer(script);
         assertFalse(found.usable() || found.linux());
         assertEquals(true, found.why().contains(why), found.why());

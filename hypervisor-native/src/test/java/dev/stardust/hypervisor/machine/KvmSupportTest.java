@@ -15,7 +15,7 @@ class KvmSupportTest {
     Path dir;
 
     @Test
-    void aHostThatHasKvmIsFoundToAndTellsWhyItRunsNoLinux() throws Exception {
+    void detectsKvmAndExplainsMissingLinuxSupport() throws Exception {
         KvmSupport found = KvmSupport.find(dir);
         assertTrue(found.usable(), found.why());
         assertEquals(found.linux(), found.why().isEmpty(), found.why());

@@ -18,8 +18,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * What a migration does to a machine, without the wire: memory is copied while the guest and its disk write it, the rest
- * in a pause, and the copy goes on. The guest checks every page it reads back.
+ * Tests live migration without the network. Memory is copied while the guest and its disk write to it, the rest is
+ * copied during a pause, and the copy is resumed. The guest verifies every page that it reads.
  */
 @Tag("kvm")
 class LiveCopyTest {
@@ -33,7 +33,7 @@ class LiveCopyTest {
     Path dir;
 
     @Test
-    void guestThatWritesMemoryAndDiskFindsNothingWrongInItsLiveCopy() throws Exception {
+    void liveCopyPreservesMemoryAndDisk() throws Exception {
         Files.write(dir.resolve("disk.img"), new byte[2 << 20]);
         KvmMachine machine = create(TestGuests.testGuest(dir));
         get(machine.resume());

@@ -43,7 +43,7 @@ class ReadyCoresTest {
     }
 
     @Test
-    void coreOfTheShapeThatWasAskedForLastIsReady() throws Exception {
+    void preCreatesCoreForLastRequestedShape() throws Exception {
         assertFalse(cores.isReady(SMALL));
         cores.take(SMALL).close();
         awaitReady(SMALL);
@@ -59,7 +59,7 @@ class ReadyCoresTest {
     }
 
     @Test
-    void coreOnABaseIsMadeWhenItIsAskedFor() throws Exception {
+    void coreWithBaseIsCreatedOnDemand() throws Exception {
         Path base = Files.write(dir.resolve("base"), new byte[8 << 20]);
         Shape onBase = new Shape(8, base, 1, CpuTemplate.HOST);
         cores.take(onBase).close();
@@ -69,14 +69,14 @@ class ReadyCoresTest {
     }
 
     @Test
-    void shapeThatCannotBeMadeIsRefusedAndKeepsNothingFromWorking() throws Exception {
+    void invalidShapeIsRefusedAndPoolKeepsWorking() throws Exception {
         assertThrows(RuntimeException.class, () -> cores.take(new Shape(-1, null, 1, CpuTemplate.HOST)));
         cores.take(SMALL).close();
         awaitReady(SMALL);
     }
 
     @Test
-    void onceClosedItMakesWhatItIsAskedForAndKeepsNothing() throws Exception {
+    void closedPoolCreatesCoresOnDemandOnly() throws Exception {
         cores.take(SMALL).close();
         awaitReady(SMALL);
         cores.close();
@@ -85,7 +85,7 @@ class ReadyCoresTest {
     }
 
     @Test
-    void guestsOfReadyCoresRunLikeOthersAndSeeNothingOfEachOther() throws Exception {
+    void guestsOnPreCreatedCoresRunAndAreIsolated() throws Exception {
         BootSpec boot = BootSpec.of(TestGuests.build("counter", dir), "hello world");
         for (int i = 0; i < 3; i++) {
             Path log = dir.resolve("log" + i);

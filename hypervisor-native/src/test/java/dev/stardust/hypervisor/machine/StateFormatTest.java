@@ -38,7 +38,7 @@ class StateFormatTest {
     }
 
     @Test
-    void bytesAreThoseOfTheGoldenFile() {
+    void bytesMatchGoldenFile() {
         assertEquals(GOLDEN, HexFormat.of().formatHex(sample().bytes()));
     }
 
@@ -84,14 +84,14 @@ class StateFormatTest {
     }
 
     @Property(seed = "1")
-    void everyChangedByteIsNoticed(@ForAll @IntRange(max = 79) int at, @ForAll @ByteRange(min = 1) byte change) {
+    void everyChangedByteIsDetected(@ForAll @IntRange(max = 79) int at, @ForAll @ByteRange(min = 1) byte change) {
         byte[] bytes = sample().bytes().clone();
         bytes[at % bytes.length] ^= change;
         refusal(bytes);
     }
 
     @Property(seed = "1")
-    void everyCutIsNoticed(@ForAll @IntRange(max = 79) int length) {
+    void everyTruncationIsDetected(@ForAll @IntRange(max = 79) int length) {
         byte[] bytes = sample().bytes();
         refusal(Arrays.copyOf(bytes, length % bytes.length));
     }

@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.concurrent.TimeUnit;
 
-/** Small guests in assembly, built when they are needed. */
+/** Assembles small test guests on demand. */
 final class TestGuests {
     /** Where the guests count. */
     static final long COUNTER = 0x20_0000;

@@ -43,7 +43,7 @@ class DirtyBitmapTest {
     }
 
     @Test
-    void drainLosesNoBitThatIsSetMeanwhile() throws Exception {
+    void drainLosesNoConcurrentlySetBit() throws Exception {
         DirtyBitmap bitmap = new DirtyBitmap(4096);
         DirtyBitmap drained = new DirtyBitmap(4096);
         Thread setter = new Thread(() -> {
@@ -62,7 +62,7 @@ class DirtyBitmapTest {
     }
 
     @Test
-    void kernelLayoutIsTakenAndBitsPastTheEndAreNot() {
+    void readsKernelLayoutAndIgnoresBitsPastEnd() {
         DirtyBitmap bitmap = new DirtyBitmap(70);
         assertEquals(16, bitmap.sizeBytes());
         try (MappedMemory log = MappedMemory.anonymous(4096)) {

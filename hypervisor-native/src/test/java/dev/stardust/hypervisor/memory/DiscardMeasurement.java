@@ -11,8 +11,9 @@ import java.util.List;
 import java.util.function.LongUnaryOperator;
 
 /**
- * Prints what giving ranges of a VM's memory back costs and brings, for each kind of backing; no test. An argument tells
- * how many more VMs the process holds meanwhile, each of which hooks its memory management. Times are medians.
+ * A benchmark, not a test, that prints the time taken and memory freed by discarding guest memory, for each kind of
+ * backing. An argument sets the number of additional VMs in the process, each of which registers a memory notifier.
+ * Times are medians.
  */
 public final class DiscardMeasurement {
     private static final long SIZE = 256L << 20;

@@ -62,7 +62,7 @@ class DiscardTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void discardedPagesReadAsZerosAndTheirMemoryIsGivenBack(boolean fromBase) throws IOException {
+    void discardedPagesReadAsZerosAndAreFreed(boolean fromBase) throws IOException {
         try (GuestMemory memory = open(fromBase)) {
             fill(memory, 0, PAGES, WRITTEN);
             long before = MemoryUse.of(memory).residentBytes();
@@ -124,7 +124,7 @@ class DiscardTest {
     }
 
     @Test
-    void discardedPagesOfABaseDifferFromItThoughNobodyTouchedThem() throws IOException {
+    void discardedBasePagesCountAsTouched() throws IOException {
         try (GuestMemory memory = open(true)) {
             assertEquals(200 * PAGE, memory.discard(300 * PAGE, 200 * PAGE));
             DirtyBitmap touched = touched(memory);
@@ -134,7 +134,7 @@ class DiscardTest {
     }
 
     @Test
-    void discardedPagesOfAFileAreAsItStarted() throws IOException {
+    void discardedFilePagesCountAsUntouched() throws IOException {
         try (GuestMemory memory = open(false)) {
             fill(memory, 0, 100, WRITTEN);
             memory.discard(0, 100 * PAGE);
@@ -143,7 +143,7 @@ class DiscardTest {
     }
 
     @Test
-    void discardedPagesOfACopyDifferFromWhatItStartedAs() throws IOException {
+    void discardedPagesOfCopyCountAsTouched() throws IOException {
         try (GuestMemory memory = GuestMemory.copyOf(base, MemoryLayout.of(SIZE))) {
             memory.discard(300 * PAGE, 200 * PAGE);
             assertEquals(0, memory.getU8(400 * PAGE));
@@ -170,7 +170,7 @@ class DiscardTest {
     }
 
     @Test
-    void smallRangeOfABaseIsNotWorthAMappingUnlessItAdjoinsAnother() throws IOException {
+    void smallBaseRangeIsDiscardedOnlyNextToAnother() throws IOException {
         try (GuestMemory memory = open(true)) {
             fill(memory, 0, 200, WRITTEN);
             memory.deviceDirty().clear();
@@ -203,7 +203,7 @@ class DiscardTest {
     }
 
     @Test
-    void placesApartAreNotMadeWithoutEnd() throws IOException {
+    void isolatedRangesAreLimited() throws IOException {
         int places = BaseBacking.MAX_PLACES + 40;
         long stride = (BaseBacking.MIN_PAGES_APART + 1) * PAGE;
         Path big = dir.resolve("big.mem");
@@ -224,7 +224,7 @@ class DiscardTest {
     /** What a migration does: pages touched so far, then in rounds those written since, the last with all at rest. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void copyMadeInRoundsIsWhatTheGuestSees(boolean fromBase) throws Exception {
+    void iterativeCopyMatchesGuestMemory(boolean fromBase) throws Exception {
         try (GuestMemory source = open(fromBase);
                 GuestMemory target = open(fromBase)) {
             use(source, new Random(1), 200);

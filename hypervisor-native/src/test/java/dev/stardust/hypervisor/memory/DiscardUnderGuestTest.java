@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What a vCPU finds in pages that are given back while it uses them. */
+/** Tests what a running vCPU reads from pages that are discarded while it uses them. */
 @Tag("kvm")
 class DiscardUnderGuestTest {
     private static final int SIZE = 1 << 20;
@@ -65,7 +65,7 @@ class DiscardUnderGuestTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void guestFindsZerosAndWhatIsWrittenAfterwards(boolean fromBase) throws IOException {
+    void guestReadsZerosAndThenNewWrites(boolean fromBase) throws IOException {
         try (KvmSystem kvm = KvmSystem.open();
                 GuestMemory memory = open(fromBase);
                 KvmVm vm = kvm.createVm()) {

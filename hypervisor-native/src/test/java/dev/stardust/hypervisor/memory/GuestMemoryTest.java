@@ -51,7 +51,7 @@ class GuestMemoryTest {
     }
 
     @Test
-    void memoryThatBeginsAsAFileHasItsBytesAsItsOwnAndLeavesItAlone(@TempDir Path folder) throws IOException {
+    void memoryMappedFromFileIsCopyOnWrite(@TempDir Path folder) throws IOException {
         Path file = folder.resolve("left");
         try (RandomAccessFile left = new RandomAccessFile(file.toFile(), "rw")) {
             left.setLength(16 * MIB);
@@ -109,7 +109,7 @@ class GuestMemoryTest {
     }
 
     @Property(tries = 2000, seed = "1")
-    void everyByteOfLargeRamHasOnePlaceInTheRowAndTheHoleHasNone(@ForAll @LongRange(max = 7L << 30) long address) {
+    void guestAddressesMapOneToOneAndSkipHole(@ForAll @LongRange(max = 7L << 30) long address) {
         long hole = 3L << 30;
         long high = 4L << 30;
         boolean inHole = address >= hole && address < high;
@@ -187,7 +187,7 @@ class GuestMemoryTest {
     }
 
     @Test
-    void memoryThatWasNotWrittenIsNotTouched() {
+    void unwrittenMemoryIsNotTouched() {
         try (GuestMemory memory = GuestMemory.create(64 * MIB)) {
             assertEquals("", touched(memory));
             memory.putU8(3 * 4096 + 7, 1);

@@ -13,14 +13,14 @@ class MemoryLayoutTest {
     /** Stored states and machines of other versions count on it up to 3 GiB. */
     @ParameterizedTest
     @CsvSource({"1, 1, 0", "3072, 3072, 0", "3073, 3072, 1", "4194304, 3072, 4191232"})
-    void ramIsInOnePieceUpToThreeGibibytes(long mib, long low, long high) {
+    void ramIsContiguousUpToThreeGib(long mib, long low, long high) {
         assertEquals(new MemoryLayout(low * MIB, high * MIB), MemoryLayout.of(mib * MIB));
     }
 
     @ParameterizedTest
     @CsvSource({"0, 0", "-4096, 0", "4097, 0", "4096, 4096", "5368709120, 0", "1048576, -4096", "1048576, 4398046511104"
     })
-    void ramThatCannotBeIsRefused(long low, long high) {
+    void invalidRamSizeIsRefused(long low, long high) {
         assertThrows(IllegalArgumentException.class, () -> new MemoryLayout(low, high));
     }
 

@@ -8,11 +8,11 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * What the kernel says that a part of this process's addresses uses.
+ * The kernel's memory usage figures for an address range of this process.
  *
  * @param mappings number of mappings
- * @param residentBytes in memory
- * @param anonymousBytes in memory and of this process alone
+ * @param residentBytes resident memory
+ * @param anonymousBytes resident memory that is private to this process
  */
 public record MemoryUse(int mappings, long residentBytes, long anonymousBytes) {
     private static final Pattern HEADER = Pattern.compile("([0-9a-f]+)-([0-9a-f]+) .*");

@@ -40,14 +40,14 @@ class MetricsTest {
     }
 
     @Property(tries = 200, seed = "1")
-    void anyDurationIsTakenAndIsThere(@ForAll long durationNs) {
+    void anyDurationIsRecorded(@ForAll long durationNs) {
         LatencyRecorder recorder = new LatencyRecorder();
         recorder.record(durationNs);
         assertEquals(1, recorder.read().count());
     }
 
     @Property(tries = 200, seed = "1")
-    void durationsAreToldToASixteenth(@ForAll @LongRange(min = 10_000, max = 100_000_000_000L) long durationNs) {
+    void durationsArePreciseToOneSixteenth(@ForAll @LongRange(min = 10_000, max = 100_000_000_000L) long durationNs) {
         LatencyRecorder recorder = new LatencyRecorder();
         recorder.record(durationNs);
         assertNear(durationNs, recorder.read().p50Ns());

@@ -107,7 +107,7 @@ class HandshakeTest {
     }
 
     @Test
-    void theOnlyDiskNeedsNoName() throws IOException {
+    void emptyNameSelectsOnlyExport() throws IOException {
         Path alone = dir.resolve("alone.sock");
         try (NbdServer ofOne = new NbdServer(alone, List.of(one));
                 NbdClient client = NbdClient.ready(alone, "")) {
@@ -117,7 +117,7 @@ class HandshakeTest {
     }
 
     @Test
-    void optionsThatAreWrongOrUnknownLeaveTheHandshakeAsItWas() throws IOException {
+    void invalidOptionsDoNotChangeHandshakeState() throws IOException {
         try (NbdClient client = client()) {
             assertEquals(Nbd.REP_ERR_UNSUP, last(client.option(5)), "TLS");
             assertEquals(Nbd.REP_ERR_UNSUP, last(client.option(4242, new byte[20_000])));
@@ -159,7 +159,7 @@ class HandshakeTest {
     }
 
     @Test
-    void whoBreaksOffIsToldGoodbye() throws IOException {
+    void abortIsAcknowledged() throws IOException {
         try (NbdClient client = client()) {
             assertEquals(Nbd.REP_ACK, last(client.option(Nbd.OPT_ABORT)));
             assertTrue(client.isHungUp());
@@ -167,7 +167,7 @@ class HandshakeTest {
     }
 
     @Test
-    void whoBreaksTheRulesIsHungUpOn() throws IOException {
+    void protocolViolationClosesConnection() throws IOException {
         try (NbdClient client = new NbdClient(socket).flags(1 << 5)) {
             assertTrue(client.isHungUp(), "flags that nobody offered");
         }
@@ -194,7 +194,7 @@ class HandshakeTest {
     }
 
     @Test
-    void aHandshakeThatDoesNotEndIsHungUpOn() throws IOException {
+    void handshakeTimeoutClosesConnection() throws IOException {
         Path hasty = dir.resolve("hasty.sock");
         try (NbdServer ofHaste = new NbdServer(hasty, List.of(one), 200, 200);
                 NbdClient client = new NbdClient(hasty)) {
@@ -204,7 +204,7 @@ class HandshakeTest {
     }
 
     @Test
-    void namesMustBeUsableAndDifferent() {
+    void exportNamesMustBeValidAndUnique() {
         MemoryDisk disk = new MemoryDisk(512);
         assertThrows(IllegalArgumentException.class, () -> new NbdExport("", disk, false));
         assertThrows(IllegalArgumentException.class, () -> new NbdExport("a\0b", disk, false));

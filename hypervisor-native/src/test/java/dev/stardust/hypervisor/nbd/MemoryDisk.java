@@ -8,8 +8,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * A disk in an array that several threads use. It notes what reaches outside of it, has holes where it is zero, can fail and
- * hold up flushes, and keeps what a loss of power would leave.
+ * A thread-safe in-memory disk. It counts out-of-bounds accesses, reports zeros as holes, can inject failures and delay
+ * flushes, and tracks the data that would survive a power loss.
  */
 final class MemoryDisk implements BlockBackend {
     private static final int BLOCK = 4096;

@@ -13,7 +13,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A small client of the protocol that checks what it gets. */
+/** A minimal NBD client that validates the server's replies. */
 final class NbdClient implements AutoCloseable {
     static final int NEWSTYLE = Nbd.FLAG_FIXED_NEWSTYLE | Nbd.FLAG_NO_ZEROES;
 
@@ -24,14 +24,14 @@ final class NbdClient implements AutoCloseable {
     private int flags;
     private long nextCookie = 1;
 
-    /** An answer to an option. */
+    /** The server's reply to a handshake option. */
     record OptionReply(int type, byte[] data) {
         String text() {
             return new String(data, StandardCharsets.UTF_8);
         }
     }
 
-    /** The whole answer to a request. */
+    /** The complete reply to an NBD request. */
     record Answer(long cookie, int error, byte[] data) {}
 
     /** Connects, and reads the greeting. */

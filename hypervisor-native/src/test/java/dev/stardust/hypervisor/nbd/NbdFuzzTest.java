@@ -17,7 +17,7 @@ import net.jqwik.api.Property;
 import net.jqwik.api.lifecycle.AfterContainer;
 import net.jqwik.api.lifecycle.BeforeContainer;
 
-/** Whatever a client sends, only disks' insides are touched, and others are served as before. */
+/** Checks that arbitrary client input causes no out-of-bounds disk access and does not affect other clients. */
 class NbdFuzzTest {
     private static final int SIZE = 1 << 20;
     private static final long[] LENGTHS = {0, 1, 16, 28, 511, 4096, SIZE, 0xFFFF_FFFFL, 1L << 31, 33 << 20};
@@ -47,7 +47,7 @@ class NbdFuzzTest {
     }
 
     @Property(tries = 300, seed = "1")
-    void nonsenseInAHandshakeHarmsNobody(@ForAll long seed) throws IOException {
+    void fuzzedHandshakeDoesNotAffectOtherClients(@ForAll long seed) throws IOException {
         Random random = new Random(seed);
         try (NbdClient client = new NbdClient(dir.resolve("s"))) {
             client.flags(random.nextInt(10) == 0 ? random.nextInt() : random.nextInt(4));
@@ -57,7 +57,7 @@ class NbdFuzzTest {
     }
 
     @Property(tries = 300, seed = "1")
-    void nonsenseInRequestsHarmsNobody(@ForAll long seed) throws IOException {
+    void fuzzedRequestsDoNotAffectOtherClients(@ForAll long seed) throws IOException {
         Random random = new Random(seed);
         String export = random.nextBoolean() ? "disk-0" : "sealed";
         try (NbdClient client = random.nextBoolean()

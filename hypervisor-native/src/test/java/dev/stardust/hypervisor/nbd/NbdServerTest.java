@@ -61,12 +61,12 @@ class NbdServerTest {
     }
 
     @Test
-    void theSocketIsItsOwnersAlone() throws IOException {
+    void socketIsOwnerOnly() throws IOException {
         assertEquals("rw-------", PosixFilePermissions.toString(Files.getPosixFilePermissions(socket)));
     }
 
     @Test
-    void whatIsWrittenIsReadWhateverTheKindOfRepliesAndTheSize() throws IOException {
+    void writesAreReadBackForAllReplyKindsAndSizes() throws IOException {
         try (NbdClient simple = NbdClient.ready(socket, "disk-0");
                 NbdClient structured = NbdClient.structured(socket, "disk-0")) {
             assertEquals(SIZE, simple.sizeBytes());
@@ -85,7 +85,7 @@ class NbdServerTest {
     }
 
     @Test
-    void manyRequestsUnderWayAreAllAnswered() throws Exception {
+    void allConcurrentRequestsComplete() throws Exception {
         byte[] data = random(1, 8 * MIB);
         try (NbdClient client = NbdClient.structured(socket, "disk-0")) {
             assertEquals(0, client.write(0, data));
@@ -112,7 +112,7 @@ class NbdServerTest {
     }
 
     @Test
-    void aReadIsAnsweredWhileFlushesAreUnderWay() throws Exception {
+    void readCompletesWhileFlushesAreInFlight() throws Exception {
         CountDownLatch begun = new CountDownLatch(3);
         CountDownLatch mayEnd = new CountDownLatch(1);
         disk.holdFlushes(begun, mayEnd);
@@ -135,7 +135,7 @@ class NbdServerTest {
     }
 
     @Test
-    void aFlushCoversWhatOtherConnectionsWrote() throws IOException {
+    void flushCoversWritesOfOtherConnections() throws IOException {
         byte[] data = random(2, 4096);
         try (NbdClient writer = NbdClient.ready(socket, "disk-0");
                 NbdClient flusher = NbdClient.structured(socket, "disk-0");
@@ -150,7 +150,7 @@ class NbdServerTest {
     }
 
     @Test
-    void whatIsAskedToBeDurableIsWhenItIsAnswered() throws IOException {
+    void fuaRequestIsDurableOnCompletion() throws IOException {
         byte[] data = random(3, 3 * MIB);
         try (NbdClient client = NbdClient.ready(socket, "disk-0")) {
             assertEquals(0, client.call(Nbd.CMD_WRITE, Nbd.CMD_FLAG_FUA, 0, data.length, data));
@@ -168,7 +168,7 @@ class NbdServerTest {
     }
 
     @Test
-    void whatIsAllocatedIsTold() throws IOException {
+    void reportsAllocationStatus() throws IOException {
         try (NbdClient client = NbdClient.structured(socket, "disk-0")) {
             client.write(3 * 4096, random(4, 2 * 4096));
             client.send(Nbd.CMD_BLOCK_STATUS, 0, 0, MIB);
@@ -200,7 +200,7 @@ class NbdServerTest {
     }
 
     @Test
-    void aDiskWithManyExtentsIsToldOfInParts() throws IOException {
+    void manyExtentsAreReportedInParts() throws IOException {
         try (NbdClient client = NbdClient.structured(socket, "disk-0")) {
             for (int i = 0; i < 5000; i++) {
                 client.write(i * 8192L, (byte) 1);
@@ -225,7 +225,7 @@ class NbdServerTest {
     }
 
     @Test
-    void whatIsWrongWithARequestIsTold() throws IOException {
+    void invalidRequestsReturnErrors() throws IOException {
         int before = disk.transfers();
         try (NbdClient client = NbdClient.structured(socket, "disk-0")) {
             assertEquals(Nbd.ENOSPC, client.write(SIZE - 10, new byte[20]));
@@ -243,7 +243,7 @@ class NbdServerTest {
     }
 
     @Test
-    void errorsOfTheDiskAreTold() throws IOException {
+    void diskErrorsAreReported() throws IOException {
         try (NbdClient simple = NbdClient.ready(socket, "disk-0");
                 NbdClient structured = NbdClient.structured(socket, "disk-0")) {
             disk.failWith(new IOException("the disk is broken"), 0);
@@ -272,7 +272,7 @@ class NbdServerTest {
     }
 
     @Test
-    void afterAFarewellWhatIsUnderWayIsAnswered() throws Exception {
+    void inFlightRequestsCompleteAfterDisconnectCommand() throws Exception {
         CountDownLatch begun = new CountDownLatch(1);
         CountDownLatch mayEnd = new CountDownLatch(1);
         disk.holdFlushes(begun, mayEnd);
@@ -287,7 +287,7 @@ class NbdServerTest {
     }
 
     @Test
-    void nothingIsTouchedBetweenQuiesceAndResume() throws Exception {
+    void noDiskAccessBetweenQuiesceAndResume() throws Exception {
         CountDownLatch begun = new CountDownLatch(1);
         CountDownLatch mayEnd = new CountDownLatch(1);
         try (NbdClient client = NbdClient.ready(socket, "disk-0");
@@ -317,7 +317,7 @@ class NbdServerTest {
     }
 
     @Test
-    void whoTakesNoAnswersDoesNotHoldUpQuiesce() throws Exception {
+    void stalledClientDoesNotBlockQuiesce() throws Exception {
         Path hasty = dir.resolve("hasty.sock");
         try (NbdServer ofHaste = new NbdServer(hasty, List.of(new NbdExport("disk-0", disk, false)), 10_000, 200);
                 NbdClient deaf = NbdClient.ready(hasty, "disk-0");
@@ -347,7 +347,7 @@ class NbdServerTest {
     }
 
     @Test
-    void aServerThatIsQuietCanBeClosed() throws IOException {
+    void quiescedServerCanBeClosed() throws IOException {
         try (NbdClient client = NbdClient.ready(socket, "disk-0")) {
             server.quiesce();
             client.send(Nbd.CMD_READ, 0, 0, 512);
@@ -357,7 +357,7 @@ class NbdServerTest {
     }
 
     @Test
-    void theLastClientIsWaitedFor() throws Exception {
+    void waitsForLastClient() throws Exception {
         CompletableFuture<Void> over = CompletableFuture.runAsync(() -> {
             try {
                 server.awaitLastClient();

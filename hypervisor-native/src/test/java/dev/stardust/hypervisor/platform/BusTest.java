@@ -15,7 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class BusTest {
-    /** A device that is plain memory and remembers the widths it saw. */
+    /** A bus device that behaves like memory and records the access widths. */
     private static final class Memory implements BusDevice {
         final byte[] bytes;
         final List<Integer> widths = new ArrayList<>();
@@ -68,7 +68,7 @@ class BusTest {
     }
 
     @Test
-    void bytesThatNobodyOwnsReadAsOnes() {
+    void unownedAddressesReadAsOnes() {
         assertEquals(0xff, bus.read(0x100, 1));
         assertEquals(0xffff_ffffL, bus.read(0x100, 4));
         assertEquals(-1L, bus.read(0x100, 8));
@@ -103,14 +103,14 @@ class BusTest {
     }
 
     @Test
-    void neighboursAreNoOverlap() {
+    void adjacentRangesAreAllowed() {
         bus.add(0x218, 1, low);
         bus.add(0x1ff, 1, low);
         assertEquals(0, bus.read(0x1ff, 1));
     }
 
     @Property(seed = "1")
-    void anyAccessEqualsTheSameAccessOnPlainBytes(
+    void anyAccessMatchesByteArrayModel(
             @ForAll @LongRange(min = 0x1f0, max = 0x220) long address,
             @ForAll @IntRange(min = 1, max = 8) int width,
             @ForAll long value) {

@@ -87,7 +87,7 @@ class FirmwareConfigTest {
     }
 
     @Test
-    void whatIsNotThereReadsAsZeros() {
+    void missingItemReadsAsZeros() {
         assertArrayEquals(new byte[3], next(3));
         assertArrayEquals(new byte[3], read(0xffff, 3));
         assertArrayEquals(new byte[3], read(0x22, 3));
@@ -109,7 +109,7 @@ class FirmwareConfigTest {
         assertThrows(IllegalArgumentException.class, () -> device("a".repeat(56), "b"));
     }
 
-    /** What a guest may do: an access at one of the ports, or near them. */
+    /** A guest access to one of the device's ports or a nearby port. */
     private record Access(long offset, int width, boolean write, long value) {
         static Access of(long bits) {
             return new Access((bits & 7) - 3, 1 << ((bits >>> 3) & 3), (bits & 32) != 0, bits >>> 8);
@@ -117,7 +117,7 @@ class FirmwareConfigTest {
     }
 
     @Property(seed = "1")
-    void anyAccessesAreTaken(@ForAll @Size(max = 200) long[] accesses) {
+    void arbitraryAccessesAreAccepted(@ForAll @Size(max = 200) long[] accesses) {
         for (long bits : accesses) {
             Access access = Access.of(bits);
             if (access.write) {
@@ -131,7 +131,7 @@ class FirmwareConfigTest {
     }
 
     @Property(seed = "1")
-    void anyPartOfAnyItemIsItsBytesAndThenZeros(
+    void itemReadsAsItsBytesFollowedByZeros(
             @ForAll @LongRange(max = 0xffff_ffffL) long selector, @ForAll @IntRange(max = 400) int count) {
         byte[] item =
                 switch ((int) selector & 0xffff) {

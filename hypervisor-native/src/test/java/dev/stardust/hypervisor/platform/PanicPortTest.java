@@ -12,7 +12,7 @@ class PanicPortTest {
     private final PanicPort port = new PanicPort(events::add);
 
     @Test
-    void knownEventsAreTold() {
+    void knownEventsAreReported() {
         assertEquals(3, port.read(0, 1));
         port.write(0, 1, 2);
         port.write(0, 1, 1);
@@ -20,7 +20,7 @@ class PanicPortTest {
     }
 
     @Test
-    void otherBitsAreNothing() {
+    void otherBitsAreIgnored() {
         port.write(0, 1, 0);
         port.write(0, 1, 0xfc);
         assertEquals(List.of(), events);

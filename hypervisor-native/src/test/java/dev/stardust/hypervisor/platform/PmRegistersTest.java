@@ -32,14 +32,14 @@ class PmRegistersTest {
     }
 
     @Test
-    void interruptsAreAcpisWhateverIsWritten() {
+    void sciEnableBitIsAlwaysSet() {
         assertEquals(1, ports.read(CONTROL, 2));
         ports.write(CONTROL, 2, 0);
         assertEquals(1, ports.read(CONTROL, 2));
     }
 
     @Test
-    void enabledEventsReadBackAndNoneEverHappens() {
+    void enableBitsReadBackAndStatusStaysZero() {
         ports.write(PmRegisters.BASE, 4, 0x0320_ffff);
         assertEquals(0x0320_0000, ports.read(PmRegisters.BASE, 4));
         assertEquals(0, ports.read(PmRegisters.BASE, 2));
@@ -47,7 +47,7 @@ class PmRegistersTest {
     }
 
     @Property(seed = "1")
-    void anyAccessIsTaken(
+    void arbitraryAccessIsAccepted(
             @ForAll @IntRange(max = PmRegisters.PORTS - 1) int offset,
             @ForAll @IntRange(min = 1, max = 8) int width,
             @ForAll long value) {

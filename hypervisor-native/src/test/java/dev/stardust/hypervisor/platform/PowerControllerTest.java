@@ -33,7 +33,7 @@ class PowerControllerTest {
     }
 
     @Test
-    void onlyItsValueResets() {
+    void onlyResetValueResets() {
         power.write(PowerController.RESET, 1, 0);
         power.write(PowerController.RESET, 1, 3);
         assertEquals(List.of(), calls);
@@ -43,7 +43,7 @@ class PowerControllerTest {
     }
 
     @Test
-    void pressedButtonIsToldOnceByAnEdge() {
+    void powerButtonRaisesOneEdge() {
         power.pressPowerButton();
         assertEquals(List.of("up", "down"), calls);
         assertEquals(0, power.read(PowerController.SLEEP_CONTROL, 1));
@@ -56,7 +56,7 @@ class PowerControllerTest {
     }
 
     @Test
-    void pendingEventsAreSavedAndToldAgain() {
+    void pendingEventsAreSavedAndRaisedAgain() {
         assertArrayEquals(new byte[4], power.save());
         power.pressPowerButton();
         byte[] state = power.save();
@@ -72,14 +72,14 @@ class PowerControllerTest {
     }
 
     @Test
-    void stateThatCannotBeIsRefused() {
+    void invalidStateIsRefused() {
         for (byte[] bad : new byte[][] {{}, {1, 0, 0}, {1, 0, 0, 0, 0}, {2, 0, 0, 0}, {0, 0, 0, 1}}) {
             assertThrows(IllegalArgumentException.class, () -> power.restore(new UnsafeBuffer(bad)));
         }
     }
 
     @Property(seed = "1")
-    void anyAccessIsTaken(
+    void arbitraryAccessIsAccepted(
             @ForAll @IntRange(max = PowerController.PORTS - 1) int offset,
             @ForAll @IntRange(min = 1, max = 8) int width,
             @ForAll long value) {

@@ -22,7 +22,7 @@ class ResetControlTest {
     }
 
     @Test
-    void whoLooksForPciFindsNoneAndResetsNothing() {
+    void pciProbeFindsNothingAndDoesNotReset() {
         ports.write(0xcf8, 4, 0x8000_ff00L);
         assertEquals(0xffff_ffffL, ports.read(0xcf8, 4));
         assertEquals(0xffff, ports.read(0xcfc, 2));

@@ -11,7 +11,7 @@ import org.agrona.MutableDirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 import org.junit.jupiter.api.Test;
 
-/** What a guest's driver sees of somebody who types. */
+/** Tests how console input reaches a guest's serial driver. */
 class SerialInputTest {
     private static final int RBR = 0;
     private static final int IER = 1;
@@ -26,7 +26,7 @@ class SerialInputTest {
     private static final int IDLE = 0x60;
     private static final int IDLE_AND_READY = 0x61;
 
-    /** A console at which a test types; what was not fetched waits. */
+    /** A console backend that buffers the test's input until the port reads it. */
     private static final class Typist implements ConsoleBackend {
         private final StringBuilder waiting = new StringBuilder();
         private Runnable listener;
@@ -72,7 +72,7 @@ class SerialInputTest {
     }
 
     @Test
-    void withoutAFifoOneByteIsThereAtATime() {
+    void withoutFifoOneByteIsBuffered() {
         port.write(MCR, 1, OUT2);
         port.write(IER, 1, 1);
         typist.type("ab");
@@ -87,7 +87,7 @@ class SerialInputTest {
     }
 
     @Test
-    void fullFifoHoldsUpTheTypistAndLosesNothing() {
+    void fullFifoBlocksInputWithoutLoss() {
         port.write(IIR, 1, FIFO_ON);
         String text = "0123456789abcdefghij";
         typist.type(text);
@@ -98,7 +98,7 @@ class SerialInputTest {
     }
 
     @Test
-    void interruptTellsWhetherTheTriggerLevelIsReached() {
+    void interruptIdReflectsTriggerLevel() {
         port.write(MCR, 1, OUT2);
         port.write(IIR, 1, FIFO_ON | TRIGGER_8);
         port.write(IER, 1, 1);
@@ -146,7 +146,7 @@ class SerialInputTest {
     }
 
     @Test
-    void nothingIsFetchedWhilePausedAndTheStateKeepsWhatWas() {
+    void pauseStopsInputAndStateKeepsBufferedBytes() {
         port.write(IIR, 1, FIFO_ON | TRIGGER_8);
         typist.type("a");
         port.pause();
@@ -165,7 +165,7 @@ class SerialInputTest {
     }
 
     @Test
-    void restoredFifoThatIsFullerThanItsModeAllowsIsReadOut() {
+    void overfullRestoredFifoIsDrained() {
         port.write(IIR, 1, FIFO_ON);
         typist.type("abc");
         byte[] state = port.save();

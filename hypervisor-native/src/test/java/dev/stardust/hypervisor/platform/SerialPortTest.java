@@ -60,7 +60,7 @@ class SerialPortTest {
     }
 
     @Test
-    void linesReachTheFileAtTheirEndAndTheRestAtFlush() throws IOException {
+    void outputIsWrittenAtNewlineAndOnFlush() throws IOException {
         type("one\ntw");
         assertEquals("one\n", written());
         port.flush();
@@ -70,7 +70,7 @@ class SerialPortTest {
     }
 
     @Test
-    void outputIsAppendedToWhatWasThere() throws IOException {
+    void outputIsAppendedToExistingLog() throws IOException {
         type("first\n");
         try (SerialLog again = new SerialLog(file)) {
             new SerialPort(again, line::add).write(RBR, 1, 'x');
@@ -79,7 +79,7 @@ class SerialPortTest {
     }
 
     @Test
-    void transmitterIsAlwaysReadyAndModemIsThere() {
+    void transmitterIsReadyAndModemLinesAreSet() {
         assertEquals(0x60, port.read(LSR, 1));
         assertEquals(0xb0, port.read(MSR, 1));
         assertEquals(0, port.read(RBR, 1));
@@ -100,7 +100,7 @@ class SerialPortTest {
     }
 
     @Test
-    void transmitInterruptComesWhenEnabledAndGoesWhenIdentified() {
+    void transmitInterruptIsRaisedOnEnableAndClearedOnRead() {
         port.write(MCR, 1, OUT2);
         port.write(IER, 1, 2);
         assertEquals(List.of(true), line);
@@ -140,7 +140,7 @@ class SerialPortTest {
     }
 
     @Test
-    void overrunIsTold() {
+    void overrunIsReported() {
         port.write(MCR, 1, LOOP);
         type("ab");
         assertEquals(0x63, port.read(LSR, 1));
@@ -149,7 +149,7 @@ class SerialPortTest {
     }
 
     @Test
-    void savedStateGoesOnElsewhere() {
+    void savedStateRestoresIntoAnotherPort() {
         port.write(IIR, 1, 1);
         port.write(IER, 1, 3);
         port.write(MCR, 1, LOOP);
@@ -165,7 +165,7 @@ class SerialPortTest {
     }
 
     @Test
-    void raisedLineAndOverrunGoOnElsewhere() {
+    void raisedLineAndOverrunSurviveRestore() {
         port.write(MCR, 1, LOOP);
         type("xy");
         port.write(IER, 1, 5);
@@ -193,7 +193,7 @@ class SerialPortTest {
     }
 
     @Test
-    void anyAccessIsTaken() {
+    void arbitraryAccessIsAccepted() {
         Random random = new Random(1);
         for (int i = 0; i < 20_000; i++) {
             int width = 1 << random.nextInt(3);
@@ -227,7 +227,7 @@ class SerialPortTest {
     }
 
     @Test
-    void outputToAFullDiskIsDroppedAndTheGuestGoesOn() {
+    void outputToFullDiskIsDroppedAndGuestContinues() {
         try (SerialLog full = new SerialLog(Path.of("/dev/full"))) {
             SerialPort out = new SerialPort(full, line::add);
             for (int i = 0; i < 10_000; i++) {

@@ -29,7 +29,7 @@ class RateLimiterTest {
     }
 
     @Test
-    void burstIsThereAtOnceAndThenTheRateHolds() {
+    void allowsBurstThenEnforcesRate() {
         RateLimiter limiter = limiter(new Rate(1000, 4000, 0), Rate.UNLIMITED);
         assertEquals(0, limiter.take(4000));
         assertEquals(SECOND_NS / 2, limiter.take(500));
@@ -61,7 +61,7 @@ class RateLimiterTest {
     }
 
     @Test
-    void oneTimeBurstIsSpentFirstAndNeverComesAgain() {
+    void oneTimeBurstIsSpentFirstAndNotRefilled() {
         RateLimiter limiter = limiter(new Rate(100, 100, 250), Rate.UNLIMITED);
         assertEquals(0, limiter.take(200));
         assertEquals(0, limiter.take(150), "the last 50 of it and the bucket");
@@ -72,7 +72,7 @@ class RateLimiterTest {
     }
 
     @Test
-    void whoTakesMoreThanTheBucketHoldsPaysAfterwards() {
+    void oversizedRequestDelaysLaterOnes() {
         RateLimiter limiter = limiter(new Rate(100, 50, 0), Rate.UNLIMITED);
         assertEquals(0, limiter.take(1000));
         assertEquals(SECOND_NS * 10 - SECOND_NS / 2 + SECOND_NS / 100, limiter.take(1));
@@ -82,7 +82,7 @@ class RateLimiterTest {
     }
 
     @Test
-    void nobodyWaitsForMoreThanADay() {
+    void waitIsCappedAtOneDay() {
         RateLimiter limiter = limiter(new Rate(1, 1, 0), Rate.UNLIMITED);
         assertEquals(0, limiter.take(Long.MAX_VALUE));
         nowNs += Rate.DAY_SECONDS * SECOND_NS;
@@ -90,7 +90,7 @@ class RateLimiterTest {
     }
 
     @Test
-    void anotherLimitIsInForceAtOnce() {
+    void newLimitAppliesImmediately() {
         RateLimiter limiter = limiter(new Rate(1, 1, 0), Rate.UNLIMITED);
         assertEquals(0, limiter.take(3600));
         assertTrue(limiter.take(1) > 3000 * SECOND_NS);
@@ -102,13 +102,15 @@ class RateLimiterTest {
     }
 
     @Test
-    void impossibleRatesAreRefusedWithWhatIsPossible() {
+    void invalidRatesAreRefusedWithValidRange() {
         assertThrows(IllegalArgumentException.class, () -> new Rate(-1, 1, 0));
         assertThrows(IllegalArgumentException.class, () -> new Rate(Rate.MAX_PER_SECOND + 1, 1, 0));
         assertThrows(IllegalArgumentException.class, () -> new Rate(1, 0, 0));
         assertThrows(IllegalArgumentException.class, () -> new Rate(1, 1, -1));
         Exception e = assertThrows(IllegalArgumentException.class, () -> new Rate(2, 172_801, 0));
-        assertEquals("invalid burst of 172801 for a rate limit of 2 per second: use 1 to 172800 (one day at that rate)", e.getMessage());
+        assertEquals(
+                "invalid burst of 172801 for a rate limit of 2 per second: use 1 to 172800 (one day at that rate)",
+                e.getMessage());
     }
 
     /** Never more than burst and rate allow, but for the last request; and waiting as told is always enough. */

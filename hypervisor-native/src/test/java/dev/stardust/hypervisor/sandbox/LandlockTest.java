@@ -69,7 +69,7 @@ class LandlockTest {
     }
 
     @Test
-    void whatIsAllowedWorks() throws IOException {
+    void allowedAccessWorks() throws IOException {
         String read = Confinement.run(files(), () -> {
             Files.writeString(writable.resolve("new"), "more");
             Files.move(writable.resolve("new"), writable.resolve("moved"));
@@ -81,7 +81,7 @@ class LandlockTest {
     }
 
     @Test
-    void nothingElseIsReadWrittenMadeOrRemoved() throws IOException {
+    void otherFileAccessIsDenied() throws IOException {
         Confinement.run(files(), () -> {
             refused(() -> Files.readString(outside.resolve("file")));
             refused(() -> {
@@ -107,7 +107,7 @@ class LandlockTest {
     }
 
     @Test
-    void aFolderThatMayBeWrittenIsNoWayOut() throws IOException {
+    void writableDirectoryAllowsNoEscape() throws IOException {
         List<Integer> errors = Confinement.run(
                 files(),
                 () -> List.of(
@@ -129,7 +129,7 @@ class LandlockTest {
     }
 
     @Test
-    void aFileThatMayOnlyBeReadIsNotCutShort() throws IOException {
+    void readOnlyFileCannotBeTruncated() throws IOException {
         assumeTrue(Landlock.abi() >= 3, "this kernel's Landlock knows no truncation");
         Path file = readable.resolve("file");
         assertEquals(Errno.EACCES, Confinement.run(files(), () -> truncate(file)));
@@ -138,7 +138,7 @@ class LandlockTest {
     }
 
     @Test
-    void aProgramIsExecutedOnlyByARule() throws Exception {
+    void executionRequiresRule() throws Exception {
         Path java = Path.of(System.getProperty("java.home"));
         Landlock starting = files().execute(java.resolve("lib/jspawnhelper"))
                 .execute(Path.of("/lib64/ld-linux-x86-64.so.2"))
@@ -184,7 +184,7 @@ class LandlockTest {
     }
 
     @Test
-    void noCapabilityIsLeftAndTheOtherThreadsKeepTheirs() throws IOException {
+    void dropsCapabilitiesOfCallingThreadOnly() throws IOException {
         Path status = Path.of("/proc/thread-self/status");
         List<String> before = capabilities(Files.readString(status));
         List<String> inside = Confinement.run(files(), () -> capabilities(Files.readString(status)));

@@ -16,7 +16,7 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Lets the C compiler say what the kernel's headers hold and compares every number we have. */
+/** Compares all our sandbox constants with the compiled kernel headers. */
 class SandboxNumbersTest {
     private static final List<String> HEADERS = List.of(
             "linux/landlock.h",
@@ -37,7 +37,7 @@ class SandboxNumbersTest {
     Path dir;
 
     @Test
-    void everyNumberIsThatOfTheKernelHeaders() throws Exception {
+    void constantsMatchKernelHeaders() throws Exception {
         Map<String, Long> ours = new TreeMap<>();
         List<Expression> expressions = new ArrayList<>();
         for (Field field : SandboxNumbers.class.getDeclaredFields()) {

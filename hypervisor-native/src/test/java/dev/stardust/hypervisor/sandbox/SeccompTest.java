@@ -16,7 +16,7 @@ import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 import org.junit.jupiter.api.Test;
 
-/** The filter's program, run by a small machine of the test; the kernel runs one in the tests of workers. */
+/** Runs the seccomp filter in a small BPF interpreter. The worker tests run it in the kernel. */
 class SeccompTest {
     private static final long REFUSED = SECCOMP_RET_ERRNO | Errno.EPERM;
     private static final int MASK = 0x7E03_0000;
@@ -49,7 +49,7 @@ class SeccompTest {
     }
 
     @Property(seed = "1")
-    void everyCallGetsItsAnswer(
+    void everySyscallGetsExpectedVerdict(
             @ForAll("arches") int arch,
             @ForAll("numbers") int number,
             @ForAll("arguments") long first,
@@ -79,13 +79,13 @@ class SeccompTest {
     }
 
     @Test
-    void aListThatIsTooLongToJumpOverIsRefused() {
+    void valueListBeyondJumpRangeIsRefused() {
         long[] many = LongStream.range(0, 300).toArray();
         assertThrows(IllegalArgumentException.class, () -> new Seccomp().allowIf(Syscall.IOCTL, 1, many));
     }
 
     @Test
-    void aListOfWhatIsRefusedLeavesAllElse() {
+    void denyListAllowsOtherSyscalls() {
         BpfProgram program = new Seccomp()
                 .allowIfMasked(Syscall.CLONE, 0, MASK, THREAD)
                 .refuse(Syscall.MOUNT, Syscall.BPF)

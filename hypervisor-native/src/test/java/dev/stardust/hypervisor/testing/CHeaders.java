@@ -13,7 +13,7 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 
-/** Lets the C compiler say what this machine's headers hold. */
+/** Evaluates constants of this host's C headers with the C compiler. */
 public final class CHeaders {
     private CHeaders() {}
 

@@ -9,7 +9,7 @@ import java.util.Arrays;
 import java.util.Random;
 import org.agrona.concurrent.UnsafeBuffer;
 
-/** A guest whose RAM lies between canaries: the guards around it, made writable. */
+/** A test guest whose RAM is surrounded by writable canary areas, which reveal out-of-bounds writes. */
 final class HostileCage implements AutoCloseable {
     static final int RAM_BYTES = 1 << 20;
 

@@ -3,7 +3,7 @@ package dev.stardust.hypervisor.virtio;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** What a {@link HostileDriver} did and met. */
+/** Counts the operations that a {@link HostileDriver} performed and the faults that it caused. */
 final class HostileCounts {
     private final Map<String, Integer> faults = new TreeMap<>();
     private long accesses;

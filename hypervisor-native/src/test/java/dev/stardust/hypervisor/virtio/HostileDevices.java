@@ -10,7 +10,7 @@ import dev.stardust.hypervisor.virtio.vsock.HostileVsock;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** All devices that hostile drivers are let loose on, by name. */
+/** The devices that the fuzzing driver tests, by name. */
 final class HostileDevices {
     private HostileDevices() {}
 

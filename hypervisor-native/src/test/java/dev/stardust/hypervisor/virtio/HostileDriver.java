@@ -6,11 +6,11 @@ import java.nio.file.Path;
 import java.util.Random;
 
 /**
- * A driver that does anything at all to a device: registers and configuration of any offset and width, status walks,
- * chains that loop, point anywhere, are huge or change while they are served, on all its queues, pauses and restores in
- * between. Whatever it does, nothing but the expected faults comes of it, no turn takes long, nothing outside of RAM
- * changes, and after a reset the device serves a good request. What it does follows from the seed, except where the
- * {@link HostileScribbler} joins in.
+ * A virtio driver that fuzzes a device. It accesses registers and configuration with any offset and width, changes the
+ * status at random, and submits chains that loop, point anywhere, are huge or change while they are served. It also
+ * pauses and restores the device. It checks that only the expected faults occur, no batch takes long, nothing outside
+ * RAM changes, and the device serves a valid request after a reset. The seed determines all actions except those of the
+ * {@link HostileScribbler}.
  */
 final class HostileDriver {
     static final int INDIRECT = 0x4000;

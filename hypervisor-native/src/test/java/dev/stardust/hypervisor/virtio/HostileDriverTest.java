@@ -7,13 +7,16 @@ import java.util.List;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
 
-/** Each device under a {@link HostileDriver}; {@code -Dstardust.hostile.steps} and {@code .seed} choose the run. */
+/**
+ * Fuzzes each device with a {@link HostileDriver}. {@code -Dstardust.hostile.steps} and {@code .seed} configure the
+ * run.
+ */
 class HostileDriverTest {
     private static final int STEPS = Integer.getInteger("stardust.hostile.steps", 10_000);
     private static final long SEED = Long.getLong("stardust.hostile.seed", System.nanoTime());
 
     @TestFactory
-    List<DynamicTest> nothingComesOfAHostileDriverButFaults() {
+    List<DynamicTest> hostileDriverCausesOnlyDeviceFaults() {
         List<DynamicTest> tests = new ArrayList<>();
         HostileDevices.all()
                 .forEach((name, device) -> tests.add(DynamicTest.dynamicTest(name, () -> {

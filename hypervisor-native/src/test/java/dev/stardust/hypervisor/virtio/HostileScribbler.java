@@ -3,7 +3,7 @@ package dev.stardust.hypervisor.virtio;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import java.util.Random;
 
-/** Another vCPU that changes descriptors and requests, now and then rings too, while they are being served. */
+/** Simulates a second vCPU that modifies descriptors, requests and sometimes rings while the device serves them. */
 final class HostileScribbler implements AutoCloseable {
     private static final int WRITES_AT_ONCE = 32;
 

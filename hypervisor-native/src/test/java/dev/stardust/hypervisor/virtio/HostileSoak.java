@@ -3,8 +3,8 @@ package dev.stardust.hypervisor.virtio;
 import java.util.Locale;
 
 /**
- * Lets a hostile driver loose on each device; {@code stardust soak hostile} starts it. Prints a line a device, and one
- * for each kind of fault, or what went wrong.
+ * Fuzzes each device with a hostile driver for {@code stardust soak hostile}. Prints one line per device and one per
+ * kind of fault, or the failure.
  */
 final class HostileSoak {
     private HostileSoak() {}

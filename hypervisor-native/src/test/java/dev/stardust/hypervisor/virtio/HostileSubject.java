@@ -5,8 +5,8 @@ import java.io.IOException;
 import java.util.Random;
 
 /**
- * A device under the {@link HostileDriver}, with what is around it: its disk, its host's end. A subject that finds itself
- * asked for something that the device should have refused throws an {@link AssertionError}, which ends the run.
+ * A device that {@link HostileDriver} fuzzes, together with its backend. If the backend receives a request that the
+ * device should have rejected, it throws an {@link AssertionError}, which stops the run.
  */
 public interface HostileSubject extends AutoCloseable {
     /** Makes a subject for a machine with that RAM. */

@@ -54,7 +54,7 @@ class MmioTransportTest {
     }
 
     @Test
-    void featuresThatWereNotOfferedAreNotAgreedOn() {
+    void unofferedFeaturesAreNotNegotiated() {
         long offered = guest.offeredFeatures();
         assertEquals(11, guest.negotiate(offered));
         assertEquals(3, guest.negotiate(offered | 1L << 40));
@@ -133,7 +133,7 @@ class MmioTransportTest {
     }
 
     @Test
-    void withoutEventIndexesTheirPlacesAreTheDriversOwn() {
+    void eventIndexFieldsAreUnusedWithoutFeature() {
         guest.start();
         readRequest();
         memory.putU16(TestGuest.availableEvent(0), 0x1234);
@@ -272,7 +272,7 @@ class MmioTransportTest {
     }
 
     @Test
-    void nothingIsServedWhilePausedAndAllOfItAfterwards() throws InterruptedException {
+    void requestsWaitDuringPauseAndCompleteAfterResume() throws InterruptedException {
         try (QueueWorker worker = new QueueWorker("test-queues")) {
             worker.attach(guest.transport());
             guest.start();
@@ -330,7 +330,7 @@ class MmioTransportTest {
     }
 
     @Test
-    void restoredDeviceGoesOnWithWhatWasPendingWithoutAKick() {
+    void restoredDeviceServesPendingRequestsWithoutKick() {
         guest.start();
         readRequest();
         guest.submit(0);
@@ -355,7 +355,7 @@ class MmioTransportTest {
     }
 
     @Test
-    void restoredDriverIsInterruptedWhateverIndexItNamedBefore() {
+    void restoredDriverIsInterruptedRegardlessOfEventIndex() {
         guest.start(guest.offeredFeatures());
         readRequest();
         memory.putU16(TestGuest.usedEvent(0), 100);
@@ -408,12 +408,15 @@ class MmioTransportTest {
         try (TestGuest other = new TestGuest(new BlockDevice(new HeapDisk(4096), settings), memory)) {
             Exception e = assertThrows(
                     IllegalArgumentException.class, () -> other.transport().restore(state));
-            assertTrue(e.getMessage().contains("for device type 2 with 1 queues, but this device is of type 2 with 2 queues"), e.getMessage());
+            assertTrue(
+                    e.getMessage()
+                            .contains("for device type 2 with 1 queues, but this device is of type 2 with 2 queues"),
+                    e.getMessage());
         }
     }
 
     @Test
-    void queueSizesThatTheSpecificationDoesNotKnowAreRefused() {
+    void invalidQueueSizesAreRefused() {
         for (int size : new int[] {0, -1, 3, 1 << 16}) {
             assertThrows(IllegalArgumentException.class, () -> new VirtQueue(memory, size), () -> size + "");
         }
@@ -421,7 +424,7 @@ class MmioTransportTest {
     }
 
     @Test
-    void featuresBeyondTheKnownWindowsAreNothing() {
+    void unknownFeatureWindowsAreIgnored() {
         long offered = guest.offeredFeatures();
         guest.writeRegister(MmioRegisters.DEVICE_FEATURES_SEL, 2);
         assertEquals(0, guest.readRegister(MmioRegisters.DEVICE_FEATURES));
@@ -441,7 +444,7 @@ class MmioTransportTest {
     }
 
     @Test
-    void queueOfAStoppedDeviceIsNotTakenIntoUse() {
+    void stoppedDeviceDoesNotEnableQueues() {
         guest.negotiate(guest.offeredFeatures());
         guest.setUpQueue(3, 0x1000, 0x2000, 0x3000);
         assertEquals(1, guest.faults().size());

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 class ServingAllocationTest {
     private static final int REQUESTS = 20_000;
 
-    /** A disk in native memory, whose calls allocate nothing themselves. */
+    /** A disk backend in native memory that does not allocate. */
     private record NativeDisk(MappedMemory bytes) implements BlockBackend {
         @Override
         public long sizeBytes() {

@@ -2,7 +2,7 @@ package dev.stardust.hypervisor.virtio;
 
 import dev.stardust.hypervisor.memory.GuestMemory;
 
-/** Puts a chain of descriptors into a table in a guest's RAM, and the bytes of its buffers into a part of it. */
+/** Writes a descriptor chain and its buffer contents into a test guest's RAM. */
 public final class TestChain {
     /** Most descriptors. */
     public static final int MAX_LENGTH = TestGuest.QUEUE_SIZE;

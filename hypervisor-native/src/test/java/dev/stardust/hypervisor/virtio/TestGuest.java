@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
- * The driver's side of a device, as a guest would do it: registers, rings and buffers in its RAM. Methods that name no
- * queue mean queue 0. Needs no JUnit, so that soaks can use it.
+ * Simulates a guest's virtio driver, with registers, rings and buffers in guest RAM. Methods without a queue parameter
+ * use queue 0. It does not depend on JUnit, so soak runs can use it.
  */
 public final class TestGuest implements AutoCloseable {
     public static final int NEXT = 1;

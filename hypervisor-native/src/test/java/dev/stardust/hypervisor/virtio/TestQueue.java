@@ -8,8 +8,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The driver's side of one queue of a device with several: rings at an address of its own, and requests of one buffer
- * each, whose heads are used in turn.
+ * Simulates the driver side of one queue of a multi-queue device. It has its own rings and submits single-buffer
+ * requests, using the descriptors in rotation.
  */
 public final class TestQueue {
     /** Bytes of guest memory that the rings of a queue take at most. */

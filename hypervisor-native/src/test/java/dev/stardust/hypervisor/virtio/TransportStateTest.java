@@ -78,7 +78,9 @@ class TransportStateTest {
         byte[] newer = golden();
         newer[8] = 9;
         Exception e = assertThrows(IllegalArgumentException.class, () -> TransportState.parse(sealed(newer)));
-        assertEquals("the saved virtio state cannot be read: its version is 9, but this Stardust release supports only version 1", e.getMessage());
+        assertEquals(
+                "the saved virtio state cannot be read: its version is 9, but this Stardust release supports only version 1",
+                e.getMessage());
     }
 
     /** Bytes with a right checksum are parsed to something, or refused with a sentence. */

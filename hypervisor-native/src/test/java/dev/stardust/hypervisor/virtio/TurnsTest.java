@@ -29,7 +29,7 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A guest that always has more to do keeps its device's worker for a turn only: others of the same worker get theirs. */
+/** Checks that a constantly busy guest cannot starve the other devices that share its queue worker. */
 class TurnsTest {
     private static final int RAM_BYTES = 1 << 20;
     private static final int TURN = 32;

@@ -84,7 +84,9 @@ public final class BalloonDevice implements VirtioDevice {
     private int pages(long targetBytes) {
         long pages = targetBytes >> DirtyBitmap.PAGE_SHIFT;
         if (pages < 0 || pages > ramPages) {
-            throw new IllegalArgumentException("invalid balloon size of " + targetBytes + " bytes: it must be between 0 and the VM's memory size of " + (ramPages << DirtyBitmap.PAGE_SHIFT) + " bytes");
+            throw new IllegalArgumentException("invalid balloon size of " + targetBytes
+                    + " bytes: it must be between 0 and the VM's memory size of " + (ramPages << DirtyBitmap.PAGE_SHIFT)
+                    + " bytes");
         }
         return (int) pages;
     }

@@ -15,7 +15,8 @@ public record BalloonSettings(long targetBytes, boolean deflateOnOom, boolean fr
 
     static void checkInterval(int statsIntervalMs) {
         if (statsIntervalMs < 0) {
-            throw new IllegalArgumentException("invalid balloon statistics interval of " + statsIntervalMs + " ms: use a positive value, or 0 to disable statistics");
+            throw new IllegalArgumentException("invalid balloon statistics interval of " + statsIntervalMs
+                    + " ms: use a positive value, or 0 to disable statistics");
         }
     }
 }

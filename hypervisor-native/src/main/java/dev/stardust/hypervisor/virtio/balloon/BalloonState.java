@@ -30,17 +30,19 @@ record BalloonState(int numPages, int actual, int poisonVal) {
      */
     static BalloonState parse(byte[] bytes, long ramPages) {
         if (bytes.length != SIZE) {
-            throw new IllegalArgumentException("the saved balloon state must have " + SIZE + " bytes, not " + bytes.length);
+            throw new IllegalArgumentException(
+                    "the saved balloon state must have " + SIZE + " bytes, not " + bytes.length);
         }
         ByteBuffer in = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
         int version = in.getInt();
         if (version != VERSION) {
-            throw new IllegalArgumentException(
-                    "the saved balloon state has version " + version + ", but this Stardust release supports only version " + VERSION);
+            throw new IllegalArgumentException("the saved balloon state has version " + version
+                    + ", but this Stardust release supports only version " + VERSION);
         }
         BalloonState state = new BalloonState(in.getInt(), in.getInt(), in.getInt());
         if (Integer.toUnsignedLong(state.numPages) > ramPages) {
-            throw new IllegalArgumentException("the saved balloon target is " + Integer.toUnsignedString(state.numPages) + " pages, but this VM has only " + ramPages);
+            throw new IllegalArgumentException("the saved balloon target is " + Integer.toUnsignedString(state.numPages)
+                    + " pages, but this VM has only " + ramPages);
         }
         return state;
     }

@@ -93,7 +93,8 @@ public final class BlockDevice implements VirtioDevice {
     private static long sectorsOf(BlockBackend backend) {
         long sizeBytes = backend.sizeBytes();
         if (sizeBytes < 0 || sizeBytes % SECTOR_SIZE != 0) {
-            throw new IllegalArgumentException("the disk size of " + sizeBytes + " bytes is not a multiple of the 512-byte sector size");
+            throw new IllegalArgumentException(
+                    "the disk size of " + sizeBytes + " bytes is not a multiple of the 512-byte sector size");
         }
         return sizeBytes / SECTOR_SIZE;
     }
@@ -252,8 +253,8 @@ public final class BlockDevice implements VirtioDevice {
     public void restore(byte[] bytes) {
         BlockState state = BlockState.parse(bytes);
         if (state.sectors() != config.sectors()) {
-            throw new IllegalArgumentException(
-                    "the saved state is for a disk of " + state.sectors() + " sectors, but this disk has " + config.sectors());
+            throw new IllegalArgumentException("the saved state is for a disk of " + state.sectors()
+                    + " sectors, but this disk has " + config.sectors());
         }
         config.setWriteBack(state.writeBack());
     }

@@ -31,7 +31,9 @@ record BlockState(long sectors, boolean writeBack) {
         }
         require(bytes.length >= Integer.BYTES, "it has an invalid length of " + bytes.length + " bytes");
         int version = in.getInt();
-        require(version == VERSION, "its version is " + version + ", but this Stardust release supports only versions 1 and " + VERSION);
+        require(
+                version == VERSION,
+                "its version is " + version + ", but this Stardust release supports only versions 1 and " + VERSION);
         require(bytes.length == SIZE, "it has an invalid length of " + bytes.length + " bytes");
         int writeBack = in.getInt();
         require(writeBack == 0 || writeBack == 1, "its cache mode is " + writeBack + ", but must be 0 or 1");

@@ -67,8 +67,8 @@ public final class ConsoleDevice implements VirtioDevice {
      */
     public void resize(int columns, int rows) {
         if (columns < 1 || columns > MAX_SIDE || rows < 1 || rows > MAX_SIDE) {
-            throw new IllegalArgumentException(
-                    "invalid console size of " + columns + " columns and " + rows + " rows: each must be 1 to " + MAX_SIDE);
+            throw new IllegalArgumentException("invalid console size of " + columns + " columns and " + rows
+                    + " rows: each must be 1 to " + MAX_SIDE);
         }
         size = packed(columns, rows);
         transport.configChanged();

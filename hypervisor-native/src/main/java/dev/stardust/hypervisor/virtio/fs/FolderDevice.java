@@ -46,7 +46,8 @@ public final class FolderDevice implements VirtioDevice {
         this.program = program;
         byte[] name = tag.getBytes(StandardCharsets.UTF_8);
         if (name.length == 0 || name.length > TAG_BYTES) {
-            throw new IllegalArgumentException("a virtio-fs tag must have 1 to " + TAG_BYTES + " bytes, not " + name.length);
+            throw new IllegalArgumentException(
+                    "a virtio-fs tag must have 1 to " + TAG_BYTES + " bytes, not " + name.length);
         }
         config.put(0, name).putInt(TAG_BYTES, QUEUES - 1);
     }

@@ -262,7 +262,8 @@ final class VhostUser implements AutoCloseable {
             long more = UnixSocket.receive(fd, Libc.address(message) + got, wanted - got);
             if (UnixSocket.isNotNow(more) || more == -Errno.EINTR) {
                 if (System.nanoTime() > end) {
-                    throw new IllegalStateException("the vhost-user backend did not reply to request " + request + " in time");
+                    throw new IllegalStateException(
+                            "the vhost-user backend did not reply to request " + request + " in time");
                 }
                 readable.await(ANSWER_MS);
             } else if (more <= 0) {

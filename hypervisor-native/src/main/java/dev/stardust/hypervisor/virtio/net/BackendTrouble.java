@@ -18,7 +18,11 @@ final class BackendTrouble {
     void failed(String what, int errno) {
         if (errno != lastErrno) {
             lastErrno = errno;
-            LOG.warn("network interface {}: {} a frame failed: {}. Repeats of this error are not logged", mac, what, Errno.text(errno));
+            LOG.warn(
+                    "network interface {}: {} a frame failed: {}. Repeats of this error are not logged",
+                    mac,
+                    what,
+                    Errno.text(errno));
         }
     }
 }

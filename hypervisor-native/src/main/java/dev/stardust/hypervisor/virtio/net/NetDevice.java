@@ -178,8 +178,8 @@ public final class NetDevice implements VirtioDevice, AutoCloseable {
     public void restore(byte[] state) {
         NetState saved = NetState.parse(state);
         if (saved.mtu() != config.mtu()) {
-            throw new IllegalArgumentException(
-                    "the saved state is for a network device with an MTU of " + saved.mtu() + ", but this device has " + config.mtu());
+            throw new IllegalArgumentException("the saved state is for a network device with an MTU of " + saved.mtu()
+                    + ", but this device has " + config.mtu());
         }
         config.setMac(saved.mac());
         config.setStatus(NetConfig.STATUS_LINK_UP, saved.linkUp());

@@ -21,8 +21,8 @@ public record NetSettings(byte[] mac, int mtu, RateLimit receiveLimit, RateLimit
     public NetSettings {
         mac = mac.clone();
         if (mac.length != NetConfig.MAC_BYTES || (mac[0] & 1) != 0) {
-            throw new IllegalArgumentException(
-                    "invalid MAC address " + text(mac) + ": it must have 6 bytes, and the first byte must be even (unicast)");
+            throw new IllegalArgumentException("invalid MAC address " + text(mac)
+                    + ": it must have 6 bytes, and the first byte must be even (unicast)");
         }
         if (mtu < MIN_MTU || mtu > MAX_MTU) {
             throw new IllegalArgumentException("invalid MTU of " + mtu + ": use " + MIN_MTU + " to " + MAX_MTU);

@@ -30,7 +30,9 @@ record NetState(byte[] mac, int mtu, boolean linkUp) {
         ByteBuffer in = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
         require(bytes.length >= Integer.BYTES, "an invalid length of " + bytes.length + " bytes");
         int version = in.getInt();
-        require(version == VERSION, "version " + version + ", but this Stardust release supports only version " + VERSION);
+        require(
+                version == VERSION,
+                "version " + version + ", but this Stardust release supports only version " + VERSION);
         require(bytes.length == BYTES, "an invalid length of " + bytes.length + " bytes");
         byte[] mac = new byte[NetConfig.MAC_BYTES];
         in.get(mac);

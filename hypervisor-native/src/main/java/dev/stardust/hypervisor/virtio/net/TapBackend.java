@@ -45,7 +45,8 @@ public final class TapBackend implements NetBackend {
         ByteBuffer request = request("");
         if (Libc.C.ioctl(fd, TunIoctl.TUNGETIFF, Libc.address(request)) < 0
                 || (request.getShort(TunIoctl.IFREQ_FLAGS_OFFSET) & FLAGS) != FLAGS) {
-            throw new IllegalArgumentException("file descriptor " + fd + " is not a TAP interface with virtio-net headers");
+            throw new IllegalArgumentException(
+                    "file descriptor " + fd + " is not a TAP interface with virtio-net headers");
         }
         ByteBuffer headerBytes = ByteBuffer.allocateDirect(Integer.BYTES).order(ByteOrder.nativeOrder());
         headerBytes.putInt(0, HEADER_BYTES);
@@ -84,7 +85,8 @@ public final class TapBackend implements NetBackend {
         try {
             Libc.check(
                     Libc.C.ioctl(fd, TunIoctl.TUNSETIFF, Libc.address(request)),
-                    "opening TAP interface " + name + " (it must not be in use, and you must own it or have CAP_NET_ADMIN)");
+                    "opening TAP interface " + name
+                            + " (it must not be in use, and you must own it or have CAP_NET_ADMIN)");
             return fd;
         } catch (NativeException e) {
             Libc.C.close(fd);
@@ -118,7 +120,10 @@ public final class TapBackend implements NetBackend {
                     | ((features & NetFeatures.GUEST_TSO6) != 0 ? TunIoctl.TUN_F_TSO6 : 0);
         }
         if (Libc.C.ioctl(fd, TunIoctl.TUNSETOFFLOAD, flags) < 0) {
-            LOG.warn("the TAP interface rejected the offload flags 0x{}: {}", Integer.toHexString(flags), Errno.text(Libc.errno()));
+            LOG.warn(
+                    "the TAP interface rejected the offload flags 0x{}: {}",
+                    Integer.toHexString(flags),
+                    Errno.text(Libc.errno()));
         }
     }
 

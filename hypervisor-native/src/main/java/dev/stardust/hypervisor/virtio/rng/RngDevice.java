@@ -131,7 +131,8 @@ public final class RngDevice implements VirtioDevice, AutoCloseable {
     @Override
     public void restore(byte[] state) {
         if (state.length != 0) {
-            throw new IllegalArgumentException("the saved state of an entropy device must be empty, but has " + state.length + " bytes");
+            throw new IllegalArgumentException(
+                    "the saved state of an entropy device must be empty, but has " + state.length + " bytes");
         }
     }
 

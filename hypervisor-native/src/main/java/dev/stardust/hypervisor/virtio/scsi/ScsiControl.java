@@ -75,7 +75,8 @@ final class ScsiControl {
 
     private int write(DescriptorChain chain, int length) {
         if (chain.writableBytes() < length) {
-            throw new VirtioFaultException("a SCSI control request has " + chain.writableBytes() + " writable bytes, but its response needs " + length);
+            throw new VirtioFaultException("a SCSI control request has " + chain.writableBytes()
+                    + " writable bytes, but its response needs " + length);
         }
         return chain.writeFirst(answer, length);
     }

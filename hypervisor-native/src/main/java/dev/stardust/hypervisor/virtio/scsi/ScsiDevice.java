@@ -53,7 +53,8 @@ public final class ScsiDevice implements VirtioDevice {
     ScsiDevice(BlockBackend iso, String serial, LongSupplier clockNs) {
         long blocks = iso.sizeBytes() / CdPages.BLOCK_SIZE;
         if (blocks < 1) {
-            throw new IllegalArgumentException("the CD image has only " + iso.sizeBytes() + " bytes, but needs at least " + CdPages.BLOCK_SIZE + ". Check that the file is an ISO image");
+            throw new IllegalArgumentException("the CD image has only " + iso.sizeBytes()
+                    + " bytes, but needs at least " + CdPages.BLOCK_SIZE + ". Check that the file is an ISO image");
         }
         this.serial = new BlockSettings(serial, true).serial();
         this.clockNs = clockNs;

@@ -59,7 +59,8 @@ final class ScsiRequest {
         int responseSize = SENSE_OFFSET + senseSize;
         chain.readFirst(header, headerSize);
         if (chain.writableBytes() < responseSize) {
-            throw new VirtioFaultException("a SCSI command has " + chain.writableBytes() + " writable bytes, but its response alone needs " + responseSize);
+            throw new VirtioFaultException("a SCSI command has " + chain.writableBytes()
+                    + " writable bytes, but its response alone needs " + responseSize);
         }
         response.setMemory(0, responseSize, (byte) 0);
         failure = null;

@@ -30,7 +30,9 @@ record ScsiState(int cdbSize, int senseSize, int attention, long blocks) {
         ByteBuffer in = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
         require(bytes.length >= Integer.BYTES, "it has an invalid length of " + bytes.length + " bytes");
         int version = in.getInt();
-        require(version == VERSION, "its version is " + version + ", but this Stardust release supports only version " + VERSION);
+        require(
+                version == VERSION,
+                "its version is " + version + ", but this Stardust release supports only version " + VERSION);
         require(bytes.length == SIZE, "it has an invalid length of " + bytes.length + " bytes");
         ScsiState state = new ScsiState(in.getInt(), in.getInt(), in.getInt(), in.getLong());
         require(ScsiConfig.allows(state.senseSize, state.cdbSize), "its sizes are invalid: " + state);

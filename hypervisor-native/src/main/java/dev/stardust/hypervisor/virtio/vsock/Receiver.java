@@ -30,7 +30,8 @@ final class Receiver {
                 return;
             }
             if (chain.writableBytes() <= PacketHeader.SIZE) {
-                throw new VirtioFaultException("a vsock receive buffer has " + chain.writableBytes() + " writable bytes, but the packet header alone needs " + PacketHeader.SIZE);
+                throw new VirtioFaultException("a vsock receive buffer has " + chain.writableBytes()
+                        + " writable bytes, but the packet header alone needs " + PacketHeader.SIZE);
             }
             int written = write(chain);
             if (written == 0) {

@@ -68,8 +68,8 @@ public final class VsockDevice implements VirtioDevice, AutoCloseable {
 
     VsockDevice(long guestCid, Path path, int maxConnections) {
         if (guestCid < FIRST_GUEST_CID || guestCid > LAST_GUEST_CID) {
-            throw new IllegalArgumentException(
-                    "a guest's vsock context id (CID) must be " + FIRST_GUEST_CID + " to " + LAST_GUEST_CID + ", not " + guestCid);
+            throw new IllegalArgumentException("a guest's vsock context id (CID) must be " + FIRST_GUEST_CID + " to "
+                    + LAST_GUEST_CID + ", not " + guestCid);
         }
         this.guestCid = guestCid;
         event.putInt(0, TRANSPORT_RESET, ByteOrder.LITTLE_ENDIAN);
@@ -191,7 +191,8 @@ public final class VsockDevice implements VirtioDevice, AutoCloseable {
     @Override
     public void restore(byte[] state) {
         if (state.length != 0) {
-            throw new IllegalArgumentException("the saved state of a vsock device must be empty, but has " + state.length + " bytes");
+            throw new IllegalArgumentException(
+                    "the saved state of a vsock device must be empty, but has " + state.length + " bytes");
         }
         resetUntold = true;
     }

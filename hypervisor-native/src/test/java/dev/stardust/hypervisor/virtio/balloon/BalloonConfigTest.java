@@ -44,7 +44,7 @@ class BalloonConfigTest {
     }
 
     @Test
-    void offsetsThatOverflowAreNothing() {
+    void overflowingOffsetsAreIgnored() {
         BalloonConfig config = new BalloonConfig();
         config.setNumPages(-1);
         config.write(Long.MAX_VALUE, 8, -1);

@@ -38,7 +38,7 @@ class BalloonDeviceTest {
     }
 
     @Test
-    void pagesPutIntoTheBalloonGoBackToTheHost() throws IOException {
+    void inflatedPagesAreReturnedToHost() throws IOException {
         int[] pages = IntStream.range(FIRST_FREE_PAGE, PAGES).toArray();
         for (int page : pages) {
             guest.mark(page);
@@ -59,7 +59,7 @@ class BalloonDeviceTest {
     }
 
     @Test
-    void pagesInAnyOrderAndMoreThanOnceAreGivenBackTogether() {
+    void unorderedAndDuplicatePagesAreReleasedTogether() {
         List<Integer> numbers = new ArrayList<>();
         for (int page = 1000; page < 1030; page++) {
             guest.mark(page);
@@ -103,7 +103,7 @@ class BalloonDeviceTest {
     }
 
     @Test
-    void requestOfMillionsOfPagesIsServedInShortTurns() {
+    void hugeRequestIsServedInShortBatches() {
         int numbers = 1 << 18;
         int[] pages = IntStream.range(0, numbers).map(i -> 3000 + i % 1000).toArray();
         long at = 0x10_0000;
@@ -123,7 +123,7 @@ class BalloonDeviceTest {
     }
 
     @Test
-    void requestOfNoPageIsAnswered() {
+    void emptyRequestCompletes() {
         guest.give(INFLATE);
         guest.chain(INFLATE).readable(new byte[3]);
         guest.driver.submit(INFLATE, 0);
@@ -141,7 +141,7 @@ class BalloonDeviceTest {
     }
 
     @Test
-    void newTargetIsToldToTheDriver() {
+    void driverIsNotifiedOfNewTarget() {
         guest.driver.interrupt().drain();
         int generation = guest.driver.readRegister(0xfc);
         guest.device.setTarget(5 * PAGE + 17);
@@ -166,7 +166,7 @@ class BalloonDeviceTest {
     }
 
     @Test
-    void featuresAreThoseOfTheSettings() {
+    void featuresMatchSettings() {
         long all = 1 << 1 | 1 << 2 | 1 << 4 | 1 << 5;
         assertEquals(all, guest.device.features());
         try (BalloonDevice plain = new BalloonDevice(RAM_BYTES, new BalloonSettings(0, false, false, 0))) {
@@ -175,7 +175,7 @@ class BalloonDeviceTest {
     }
 
     @Test
-    void resetForgetsWhatTheDriverSaidAndKeepsTheTarget() {
+    void resetClearsDriverFieldsAndKeepsTarget() {
         guest.device.setTarget(7 * PAGE);
         guest.writeConfig(4, 6);
         guest.writeConfig(12, 0xaa);
@@ -187,7 +187,7 @@ class BalloonDeviceTest {
     }
 
     @Test
-    void restoredBalloonGoesOn() {
+    void restoredBalloonContinues() {
         guest.device.setTarget(7 * PAGE);
         guest.writeConfig(4, 6);
         guest.writeConfig(12, 0xaa);
@@ -209,7 +209,7 @@ class BalloonDeviceTest {
     }
 
     @Test
-    void requestUnderWayWhenItIsSavedIsServedByTheCopy() {
+    void inFlightRequestIsServedAfterRestore() {
         int[] pages = IntStream.range(0, 512).map(i -> 1000 + 2 * i).toArray();
         for (int page : pages) {
             guest.mark(page);

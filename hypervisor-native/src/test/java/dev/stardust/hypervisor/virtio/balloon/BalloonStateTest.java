@@ -21,7 +21,7 @@ class BalloonStateTest {
     }
 
     @Test
-    void balloonOfMoreThanTheMachineHasIsRefused() {
+    void targetLargerThanRamIsRefused() {
         byte[] state = new BalloonState(257, 0, 0).toBytes();
         Exception e = assertThrows(IllegalArgumentException.class, () -> BalloonState.parse(state, 256));
         assertEquals("the saved balloon target is 257 pages, but this VM has only 256", e.getMessage());
@@ -33,7 +33,9 @@ class BalloonStateTest {
     void stateOfAnotherVersionOrLengthIsRefused() {
         byte[] newer = HexFormat.of().parseHex(GOLDEN.replaceFirst("01", "02"));
         Exception e = assertThrows(IllegalArgumentException.class, () -> BalloonState.parse(newer, 256));
-        assertEquals("the saved balloon state has version 2, but this Stardust release supports only version 1", e.getMessage());
+        assertEquals(
+                "the saved balloon state has version 2, but this Stardust release supports only version 1",
+                e.getMessage());
         for (int length = 0; length < 2 * BalloonState.SIZE; length++) {
             byte[] cut = Arrays.copyOf(HexFormat.of().parseHex(GOLDEN), length);
             if (length != BalloonState.SIZE) {
@@ -43,7 +45,7 @@ class BalloonStateTest {
     }
 
     @Property(seed = "1")
-    void anyNumbersComeBack(@ForAll int numPages, @ForAll int actual, @ForAll int poisonVal) {
+    void anyValuesRoundTrip(@ForAll int numPages, @ForAll int actual, @ForAll int poisonVal) {
         BalloonState state = new BalloonState(numPages, actual, poisonVal);
         assertEquals(state, BalloonState.parse(state.toBytes(), 1L << 32));
     }

@@ -34,7 +34,7 @@ class BalloonStatsTest {
     }
 
     @Test
-    void figuresAreTakenInAnyOrderAndUnknownOnesIgnored() {
+    void statisticsAreReadInAnyOrderAndUnknownTagsIgnored() {
         try (BalloonGuest guest = new BalloonGuest().started()) {
             assertNull(guest.device.status().stats());
             offer(guest, entries(9, 10, 77, 5, 0, 1, 1, 2, 3, 4, 2, 3, 65535, 6, 5, 6, 4, 5, 6, 7, 8, 9));
@@ -94,7 +94,7 @@ class BalloonStatsTest {
     }
 
     @Property(tries = 200, seed = "1")
-    void anyBytesAreTaken(@ForAll byte[] bytes) {
+    void arbitraryBytesAreAccepted(@ForAll byte[] bytes) {
         try (BalloonGuest guest = new BalloonGuest().started()) {
             offer(guest, Arrays.copyOf(bytes, Math.min(bytes.length, 2000)));
             assertEquals(List.of(), guest.driver.faults());

@@ -60,7 +60,7 @@ class FreePageReportingTest {
     }
 
     @Test
-    void queueOfADriverThatDidNotAskForItIsNotServed() {
+    void queueIsNotServedUnlessNegotiated() {
         guest.driver.start(VERSION_1 | BalloonDevice.F_STATS_VQ);
         guest.mark(START_PAGE);
         report(3, START, PAGE);
@@ -69,7 +69,7 @@ class FreePageReportingTest {
     }
 
     @Test
-    void pagesThatAreToKeepAPoisonAreLeftAlone() {
+    void poisonedPagesAreNotFreed() {
         guest.started();
         guest.writeConfig(12, 0xaaaa_aaaa);
         guest.mark(START_PAGE);
@@ -89,7 +89,7 @@ class FreePageReportingTest {
     }
 
     @Test
-    void poisonThatWasNotAgreedOnDoesNotMatter() {
+    void poisonIsIgnoredUnlessNegotiated() {
         guest.driver.start(VERSION_1 | BalloonDevice.F_STATS_VQ | BalloonDevice.F_PAGE_REPORTING);
         guest.writeConfig(12, 0xaaaa_aaaa);
         guest.mark(START_PAGE);
@@ -98,7 +98,7 @@ class FreePageReportingTest {
     }
 
     @Test
-    void partsOfPagesAreLeftAlone() {
+    void partialPagesAreNotFreed() {
         guest.started();
         for (int page = 0; page < 4; page++) {
             guest.mark(START_PAGE + page);
@@ -109,7 +109,7 @@ class FreePageReportingTest {
     }
 
     @Test
-    void readableBuffersAreNoReport() {
+    void readableBuffersAreIgnored() {
         guest.started();
         guest.mark(START_PAGE);
         guest.mark(START_PAGE + 1);
@@ -121,7 +121,7 @@ class FreePageReportingTest {
     }
 
     @Test
-    void mostOfRamEightTimesInOneRequestIsServedInTurns() {
+    void hugeReportIsServedInBatches() {
         guest.started();
         TestChain chain = guest.chain(4);
         for (int i = 0; i < TestChain.MAX_LENGTH; i++) {

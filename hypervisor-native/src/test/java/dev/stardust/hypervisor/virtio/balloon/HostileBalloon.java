@@ -9,7 +9,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Random;
 
-/** A balloon under a hostile driver: its own rings may be among what it gives up. */
+/** A balloon device for fuzzing. The driver may release the pages that hold its own rings. */
 public final class HostileBalloon implements HostileSubject {
     private final int ramPages;
     private final BalloonDevice device;

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Discard and write zeroes. */
+/** Tests the block device's discard and write-zeroes requests. */
 class BlockClearTest {
     private BlockGuest guest;
     private HeapDisk disk;
@@ -37,7 +37,7 @@ class BlockClearTest {
     }
 
     @Test
-    void discardTakesAllItsRangesBack() {
+    void discardFreesAllRanges() {
         byte[] expected = withZeros(withZeros(disk.bytes(), 8, 8), SECTORS - 1, 1);
         assertEquals(S_OK, guest.clear(T_DISCARD, 8, 8, 0, SECTORS - 1, 1, 0, 3, 0, 0));
         assertArrayEquals(expected, disk.bytes());
@@ -46,7 +46,7 @@ class BlockClearTest {
     }
 
     @Test
-    void zeroingGivesSpaceBackOnlyWhenItMay() {
+    void writeZeroesFreesSpaceOnlyWithUnmapFlag() {
         byte[] expected = withZeros(disk.bytes(), 0, 4);
         assertEquals(S_OK, guest.clear(T_WRITE_ZEROES, 0, 2, 0));
         assertEquals(0, disk.discards());
@@ -73,7 +73,7 @@ class BlockClearTest {
     }
 
     @Test
-    void rangesThatAreNoneOrCutOrTooManyFail() {
+    void emptyTruncatedOrTooManyRangesFail() {
         byte[] before = disk.bytes().clone();
         for (int length : new int[] {0, 1, 15, 17, 24, 17 * 16, 1 << 16}) {
             assertEquals(S_IOERR, guest.request(T_DISCARD, 0, length), length + " bytes of ranges");

@@ -51,7 +51,7 @@ class BlockDeviceTest {
     }
 
     @Test
-    void requestMayBeCutAnywhere() {
+    void requestMayBeSplitAtAnyOffset() {
         guest.header(T_OUT, 2);
         memory.write(DATA, "a".repeat(1024).getBytes(StandardCharsets.US_ASCII));
         memory.write(HEADER + 0x100, guest.bytes(HEADER + 10, 6));
@@ -170,7 +170,7 @@ class BlockDeviceTest {
     }
 
     @Test
-    void failingDiskIsAnErrorToTheGuestAndNothingMore() {
+    void backendFailureIsOnlyAnIoError() {
         disk.failWith(new IOException("broken"));
         assertEquals(S_IOERR, guest.request(T_IN, 0, 512));
         assertEquals(S_IOERR, guest.request(T_FLUSH, 0, 0));
@@ -180,7 +180,7 @@ class BlockDeviceTest {
     }
 
     @Test
-    void readOnlyDiskSaysSoAndChangesNothing() {
+    void readOnlyDiskAdvertisesFlagAndRejectsWrites() {
         try (BlockGuest reader = new BlockGuest(new BlockSettings("ro", true)).started()) {
             assertTrue((reader.driver.offeredFeatures() & BlockDevice.F_RO) != 0);
             byte[] before = reader.disk.bytes().clone();
@@ -193,7 +193,7 @@ class BlockDeviceTest {
     }
 
     @Test
-    void configurationTellsSizeAndLimits() {
+    void configurationReportsSizeAndLimits() {
         assertEquals(SECTORS, guest.config(0, 8));
         assertEquals(SECTORS, guest.config(0, 4));
         assertEquals(0, guest.config(4, 4));
@@ -237,7 +237,7 @@ class BlockDeviceTest {
     }
 
     @Test
-    void diskThatGrewIsToldToTheGuestAndUsable() {
+    void grownDiskIsAnnouncedAndUsable() {
         assertEquals(S_IOERR, guest.request(T_IN, SECTORS, 512));
         driver.writeRegister(0x64, 3);
         int generation = driver.readRegister(0xfc);
@@ -256,7 +256,7 @@ class BlockDeviceTest {
     }
 
     @Test
-    void diskThatShrankIsRefusedAndStaysAsTheGuestKnowsIt() {
+    void shrinkingIsRefusedAndSizeIsUnchanged() {
         disk.resize(DISK_BYTES - 512);
         Exception e = assertThrows(IllegalArgumentException.class, guest.device::resized);
         assertEquals("disk disk-0 cannot shrink from 128 to 127 sectors while its guest uses it", e.getMessage());

@@ -8,7 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 
-/** A guest with a disk of random bytes, whose requests have a header, one buffer and a status. */
+/** A test guest with a disk of random bytes. Its requests consist of a header, one buffer and a status. */
 final class BlockGuest implements AutoCloseable {
     static final int DISK_BYTES = 64 << 10;
     static final int SECTORS = DISK_BYTES / 512;

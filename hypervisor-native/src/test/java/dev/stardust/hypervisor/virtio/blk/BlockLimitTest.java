@@ -14,7 +14,7 @@ import dev.stardust.hypervisor.virtio.TestGuest;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
-/** Limits and what a disk counts. */
+/** Tests the block device's rate limits and metrics. */
 class BlockLimitTest {
     private static final int UNANSWERED = 0xff;
     private static final long SECOND_NS = 1_000_000_000L;
@@ -39,7 +39,7 @@ class BlockLimitTest {
     }
 
     @Test
-    void requestsThatMoveNothingCountAsOperationsOnly() {
+    void requestsWithoutDataCountOnlyAsOperations() {
         try (BlockGuest guest = limited(new Rate(1, 1, 0), new Rate(1, 3, 0))) {
             assertEquals(S_OK, guest.request(T_FLUSH, 0, 0));
             assertEquals(S_OK, guest.request(T_GET_ID, 0, 20));
@@ -49,7 +49,7 @@ class BlockLimitTest {
     }
 
     @Test
-    void limitIsForAllQueuesTogether() {
+    void limitIsSharedByAllQueues() {
         try (BlockGuest guest = limited(Rate.UNLIMITED, new Rate(1, 1, 0))) {
             assertEquals(S_OK, guest.request(0, T_IN, 0, 512));
             assertEquals(UNANSWERED, guest.request(1, T_IN, 0, 512));
@@ -57,7 +57,7 @@ class BlockLimitTest {
     }
 
     @Test
-    void anotherLimitHasWaitingQueuesServed() {
+    void newLimitWakesWaitingQueues() {
         try (BlockGuest guest = limited(Rate.UNLIMITED, new Rate(1, 1, 0))) {
             assertEquals(S_OK, guest.request(1, T_IN, 0, 512));
             assertEquals(UNANSWERED, guest.request(1, T_IN, 0, 512));

@@ -12,7 +12,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** A disk for which the host has no space. */
+/** Tests the block device when the host's disk is full. */
 class BlockSpaceTest {
     private static final int UNANSWERED = 0xff;
     private static final String SPACE = "waiting for disk space";
@@ -30,7 +30,7 @@ class BlockSpaceTest {
     }
 
     @Test
-    void aWriteWithoutSpaceIsAnsweredOnceThereIsSome() {
+    void blockedWriteCompletesWhenSpaceIsFree() {
         guest.memory.write(DATA, new byte[512]);
         guest.disk.failWith(full);
         assertEquals(UNANSWERED, guest.request(T_OUT, 0, 512));
@@ -63,7 +63,7 @@ class BlockSpaceTest {
     }
 
     @Test
-    void aGuestThatNotifiesAgainAndAgainIsTriedOnceASecond() {
+    void repeatedNotificationsRetryOncePerSecond() {
         guest.disk.failWith(full);
         guest.request(T_OUT, 0, 512);
         guest.disk.failWith(null);
@@ -77,7 +77,7 @@ class BlockSpaceTest {
     }
 
     @Test
-    void aReadThatIsOnItsWayIsTriedSoonAndToldOfOnlyWhenItTakesLong() {
+    void pendingReadIsRetriedQuicklyAndReportedOnlyWhenSlow() {
         long usualNs = 2 * SpaceWaits.RETRY_NS;
         guest.disk.failWith(new BackendWaitException("waiting for a host", usualNs, new IOException("not here yet")));
         assertEquals(UNANSWERED, guest.request(T_IN, 0, 512));
@@ -104,7 +104,7 @@ class BlockSpaceTest {
     }
 
     @Test
-    void anErrorOfAnotherKindIsToldToTheGuest() {
+    void otherErrorsReachGuest() {
         guest.disk.failWith(full);
         guest.request(T_OUT, 0, 512);
         guest.disk.failWith(new IOException("broken"));
@@ -115,7 +115,7 @@ class BlockSpaceTest {
     }
 
     @Test
-    void aDriverThatResetsItsDiskWaitsNoMore() {
+    void deviceResetClearsWait() {
         guest.disk.failWith(full);
         guest.request(T_OUT, 0, 512);
         guest.driver.writeRegister(0x70, 0);

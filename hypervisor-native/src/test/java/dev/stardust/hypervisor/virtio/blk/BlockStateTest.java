@@ -66,7 +66,7 @@ class BlockStateTest {
     }
 
     @Test
-    void grownDiskIsRestoredOnADiskAsLargeOnly() {
+    void grownDiskRestoresOnlyAtSameSize() {
         try (BlockGuest guest = new BlockGuest(new BlockSettings("a", false)).started();
                 BlockGuest other = new BlockGuest(new BlockSettings("a", false))) {
             guest.disk.resize(2 * BlockGuest.DISK_BYTES);

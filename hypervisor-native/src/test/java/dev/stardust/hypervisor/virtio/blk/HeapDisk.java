@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.util.Arrays;
 import org.agrona.concurrent.UnsafeBuffer;
 
-/** A disk in an array that checks what it is asked for, counts calls and fails when told to. */
+/** An in-memory disk that validates requests, counts calls and can inject failures. */
 public final class HeapDisk implements BlockBackend {
     private byte[] bytes;
     private int flushes;

@@ -11,7 +11,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Random;
 
-/** A disk under a hostile driver: it checks that it is asked for nothing that it does not have. */
+/** A block device for fuzzing, whose backend checks that all requests are in bounds. */
 public final class HostileDisk implements HostileSubject {
     private static final int DISK_BYTES = 16 << 10;
     private static final long STATUS = 0x8000;

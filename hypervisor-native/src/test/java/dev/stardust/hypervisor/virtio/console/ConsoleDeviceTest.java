@@ -59,7 +59,7 @@ class ConsoleDeviceTest {
     }
 
     @Test
-    void whatTheGuestPrintsIsHandedOn() {
+    void guestOutputReachesBackend() {
         TestQueue transmit = queues.get(1);
         memory.write(DATA, "hello world".getBytes(StandardCharsets.US_ASCII));
         transmit.descriptor(5, DATA, 6, TestGuest.NEXT, 6);
@@ -72,7 +72,7 @@ class ConsoleDeviceTest {
     }
 
     @Test
-    void hugeRequestIsPrintedInPart() {
+    void hugeOutputRequestIsTruncated() {
         TestQueue transmit = queues.get(1);
         transmit.descriptor(0, 0, RAM_BYTES, TestGuest.NEXT, 1);
         transmit.descriptor(1, 0, RAM_BYTES, 0, 0);
@@ -111,7 +111,7 @@ class ConsoleDeviceTest {
     }
 
     @Test
-    void bufferWithoutRoomIsGivenBackEmpty() {
+    void zeroLengthBufferIsReturnedEmpty() {
         TestQueue receive = queues.get(0);
         receive.offer(DATA, 10, false);
         receive.serve();
@@ -120,7 +120,7 @@ class ConsoleDeviceTest {
     }
 
     @Test
-    void resizeIsToldAndKeptOverASave() {
+    void resizeNotifiesDriverAndSurvivesSave() {
         assertEquals(80 | 24 << 16, guest.readRegister(0x100));
         int generation = guest.readRegister(0xfc);
         device.resize(132, 43);

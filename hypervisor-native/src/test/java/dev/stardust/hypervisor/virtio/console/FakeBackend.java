@@ -6,7 +6,7 @@ import java.nio.charset.StandardCharsets;
 import org.agrona.DirectBuffer;
 import org.agrona.MutableDirectBuffer;
 
-/** A console in memory, at which a test types. */
+/** An in-memory console backend to which tests supply input. */
 final class FakeBackend implements ConsoleBackend {
     private final ByteArrayOutputStream printed = new ByteArrayOutputStream();
     private byte[] typed = {};

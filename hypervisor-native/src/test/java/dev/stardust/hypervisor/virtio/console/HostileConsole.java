@@ -9,7 +9,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Random;
 
-/** A console under a hostile driver, at which somebody types. */
+/** A console device for fuzzing, with continuous input. */
 public final class HostileConsole implements HostileSubject {
     private static final byte[] TEXT = "text".getBytes(StandardCharsets.US_ASCII);
     private static final long TYPED = 0x8000;

@@ -4,7 +4,7 @@ import dev.stardust.hypervisor.console.ConsoleBackend;
 import org.agrona.DirectBuffer;
 import org.agrona.MutableDirectBuffer;
 
-/** A console that allocates nothing: forgets what is printed, and somebody types zeros all the time. */
+/** A console backend that does not allocate. It discards output and supplies endless zeros as input. */
 public final class QuietBackend implements ConsoleBackend {
     @Override
     public void output(byte value) {}

@@ -66,7 +66,7 @@ class FolderDeviceTest {
         }
     }
 
-    /** What a guest asks, and where its memory has the answer. */
+    /** A guest's file system request and the location of its reply in guest memory. */
     private static final class Driver {
         private final TestGuest guest;
         private final GuestMemory memory;
@@ -131,7 +131,7 @@ class FolderDeviceTest {
     }
 
     @Test
-    void aGuestReadsAFileOfTheHostAndHearsOfTheEndOfItsProgram() throws Exception {
+    void guestReadsHostFileAndDeviceFaultsWhenBackendExits() throws Exception {
         Process program = serve();
         try (GuestMemory memory = GuestMemory.create(RAM_BYTES);
                 FolderDevice device =
@@ -179,7 +179,7 @@ class FolderDeviceTest {
     }
 
     @Test
-    void theProgramEndsWithItsMachine() throws Exception {
+    void backendExitsWithItsMachine() throws Exception {
         Process program = serve();
         try {
             FolderDevice.connect("data", folder.resolve("sock").toString()).close();

@@ -33,10 +33,10 @@ class VhostUserTest {
     @TempDir
     Path folder;
 
-    /** A message as it came. */
+    /** A received vhost-user message. */
     private record Message(int request, int flags, ByteBuffer payload) {}
 
-    /** The other side, which takes all down and answers as it is told. */
+    /** A fake vhost-user backend that records all messages and replies as configured. */
     private final class Program implements AutoCloseable {
         private final ServerSocketChannel listener = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
         private final BlockingQueue<Message> heard = new LinkedBlockingQueue<>();
@@ -122,7 +122,7 @@ class VhostUserTest {
     }
 
     @Test
-    void memoryAndQueuesAreToldAsTheyAre() throws Exception {
+    void sendsMemoryTableAndQueueSetup() throws Exception {
         long seed = System.nanoTime();
         Random random = new Random(seed);
         // Whole words of a bitmap below the hole.
@@ -173,7 +173,7 @@ class VhostUserTest {
     }
 
     @Test
-    void whatItRefusesOrSaysWronglyIsAnError() throws Exception {
+    void refusalOrInvalidReplyIsAnError() throws Exception {
         for (int answers : List.of(0, 1, 99)) {
             try (Program program = new Program(answers == 99 ? 1 : 0, answers);
                     GuestMemory memory = GuestMemory.create(1 << 18)) {
@@ -183,7 +183,9 @@ class VhostUserTest {
                         user.begin(0, memory);
                     }
                 });
-                assertTrue(refused.getMessage().contains(answers == 99 ? "refused" : "invalid reply"), refused::getMessage);
+                assertTrue(
+                        refused.getMessage().contains(answers == 99 ? "refused" : "invalid reply"),
+                        refused::getMessage);
                 while (program.heard.take().request() >= 0) {
                     // It also hears of the end.
                 }

@@ -13,10 +13,7 @@ import java.nio.ByteOrder;
 import java.util.Arrays;
 import java.util.Random;
 
-/**
- * A network card under a hostile driver: its network checks that it is given only whole frames, with nothing asked of it
- * that was not agreed on.
- */
+/** A network device for fuzzing. Its backend checks that it receives only whole frames that use negotiated offloads. */
 public final class HostileNic implements HostileSubject {
     private static final byte[] MAC = {2, 0, 0, 0, 0, 1};
     private static final int HEADER = NetBackend.HEADER_BYTES;

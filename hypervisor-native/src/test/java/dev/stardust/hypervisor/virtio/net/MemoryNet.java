@@ -9,7 +9,7 @@ import java.util.List;
 import org.agrona.UnsafeApi;
 import org.agrona.concurrent.UnsafeBuffer;
 
-/** A network in memory: frames that are to be received wait in it, frames that were sent are kept. */
+/** An in-memory network backend that queues incoming frames and records sent frames. */
 public final class MemoryNet implements NetBackend {
     private final EventFd readable = new EventFd();
     private final EventFd writable = new EventFd();

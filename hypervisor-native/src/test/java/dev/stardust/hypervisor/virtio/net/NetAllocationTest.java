@@ -61,7 +61,7 @@ class NetAllocationTest {
         }
     }
 
-    /** Sends by one tap and receives by another. */
+    /** Sends through one TAP interface and receives through another. */
     private record OutAndIn(TapBackend out, TapBackend in) implements NetBackend {
         @Override
         public long offloads() {

@@ -106,7 +106,7 @@ class NetDeviceTest {
     }
 
     @Test
-    void configurationTellsAddressLinkAndMtu() {
+    void configurationReportsAddressLinkAndMtu() {
         byte[] mac = new byte[6];
         for (int i = 0; i < mac.length; i++) {
             mac[i] = (byte) guest.transport().read(CONFIG + i, 1);
@@ -160,7 +160,7 @@ class NetDeviceTest {
     }
 
     @Test
-    void bufferMayBeCutInsideTheHeader() {
+    void bufferMayBeSplitInsideHeader() {
         byte[] frame = frame(60);
         guest.descriptor(RECEIVE, 0, DATA, 11, TestGuest.NEXT | TestGuest.WRITE, 1);
         guest.descriptor(RECEIVE, 1, DATA + 0x100, 0, TestGuest.NEXT | TestGuest.WRITE, 2);
@@ -227,7 +227,7 @@ class NetDeviceTest {
     }
 
     @Test
-    void driverThatCannotMergeLosesWhatItsBufferCannotHold() {
+    void oversizedFrameIsDroppedWithoutMergeableBuffers() {
         restartWith(VERSION_1);
         offerBuffer(0, 1526);
         net.arrive(frame(1515));
@@ -239,7 +239,7 @@ class NetDeviceTest {
     }
 
     @Test
-    void frameLongerThanAnyIsDropped() {
+    void frameAboveMaximumSizeIsDropped() {
         for (int i = 0; i < 4; i++) {
             offerBuffer(i, 0x8000);
         }
@@ -251,7 +251,7 @@ class NetDeviceTest {
     }
 
     @Test
-    void frameForADriverThatAgreedToMoreIsDropped() {
+    void frameWithUnnegotiatedOffloadIsDropped() {
         restartWith(VERSION_1);
         byte[] partial = frame(100);
         partial[0] = NetHeader.FLAG_NEEDS_CSUM;
@@ -287,7 +287,7 @@ class NetDeviceTest {
     }
 
     @Test
-    void framesOutsideTheLimitsAreUsedUpAndCounted() {
+    void framesWithInvalidSizeAreDroppedAndCounted() {
         send(frame(13));
         send(Arrays.copyOf(frame(100), 11));
         guest.descriptor(TRANSMIT, 0, DATA, NetBackend.MAX_BYTES + 1, 0, 0);
@@ -305,7 +305,7 @@ class NetDeviceTest {
     }
 
     @Test
-    void frameThatIsNotTakenNowIsSentLater() {
+    void blockedFrameIsSentLater() {
         net.setRoom(0);
         send(frame(100));
         assertEquals(0, guest.usedIndex(TRANSMIT));
@@ -317,7 +317,7 @@ class NetDeviceTest {
     }
 
     @Test
-    void failingNetworkLosesFramesAndNothingMore() {
+    void backendFailureOnlyDropsFrames() {
         net.failWith(Errno.EIO);
         offerBuffer(0, 2048);
         guest.serve(RECEIVE);
@@ -375,7 +375,7 @@ class NetDeviceTest {
     }
 
     @Test
-    void commandsThatWereNotAgreedOnAreRefused() {
+    void unnegotiatedCommandsAreRefused() {
         restartWith(VERSION_1 | NetFeatures.CTRL_VQ);
         assertEquals(
                 ControlHandler.ERROR, command(ControlHandler.CLASS_RX, ControlHandler.RX_PROMISCUOUS, new byte[1]));
@@ -393,7 +393,7 @@ class NetDeviceTest {
     }
 
     @Test
-    void pulledCableIsToldAndLosesFrames() {
+    void linkDownNotifiesDriverAndDropsFrames() {
         guest.interrupt().drain();
         device.setLink(false);
         assertTrue(guest.interrupt().drain());
@@ -413,7 +413,7 @@ class NetDeviceTest {
     }
 
     @Test
-    void restoredDriverIsAskedToAnnounceItsAddressUntilItDid() {
+    void announcementIsRequestedAfterRestoreUntilAcknowledged() {
         byte[] other = HexFormat.of().parseHex("0a0b0c0d0e0f");
         command(ControlHandler.CLASS_MAC, ControlHandler.MAC_ADDR_SET, other);
         assertEquals(1, guest.transport().read(CONFIG + 6, 2));
@@ -439,7 +439,7 @@ class NetDeviceTest {
     }
 
     @Test
-    void aCopySendsNothingUnderTheAddressOfItsOriginal() {
+    void cloneSendsNothingWithOriginalMacAddress() {
         byte[] own = HexFormat.of().parseHex("0a0b0c0d0e0f");
         guest.transport().pause();
         byte[] state = guest.transport().save();
@@ -476,7 +476,7 @@ class NetDeviceTest {
     }
 
     @Test
-    void limitsHoldFramesBackUntilTheyArePaidFor() {
+    void rateLimitsDelayFrames() {
         RateLimit twoFramesPerSecond = new RateLimit(Rate.UNLIMITED, new Rate(2, 2, 0));
         device.setLimits(twoFramesPerSecond, twoFramesPerSecond);
         for (int i = 0; i < 3; i++) {

@@ -51,7 +51,7 @@ class NetHeaderTest {
     }
 
     @Test
-    void whatTheFlagsDoNotAnnounceIsCleared() {
+    void unusedHeaderFieldsAreCleared() {
         UnsafeBuffer header = header(0xfe, 0, 7, 8, 9, 10);
         header.putShort(NetHeader.NUM_BUFFERS_OFFSET, (short) 11);
         assertTrue(NetHeader.cleanForHost(header, 60, NetFeatures.OFFLOADS));
@@ -59,7 +59,7 @@ class NetHeaderTest {
     }
 
     @Test
-    void wrongHintOfTheHeadersLengthIsNoError() {
+    void wrongHeaderLengthHintIsAccepted() {
         UnsafeBuffer header = header(1, 1, 0xffff, 1448, 34, 16);
         assertTrue(NetHeader.cleanForHost(header, 9000, NetFeatures.OFFLOADS));
         assertEquals(9000, u16(header, NetHeader.HDR_LEN_OFFSET));

@@ -12,7 +12,10 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
-/** A network namespace of one thread, without IPv6; it is gone with the thread and with what was opened in it. */
+/**
+ * A network namespace without IPv6 that belongs to one thread. It disappears when the thread exits and its descriptors
+ * are closed.
+ */
 final class NetNamespace implements AutoCloseable {
     private static final long SYS_UNSHARE = 272;
     private static final long CLONE_NEWNET = 0x4000_0000;

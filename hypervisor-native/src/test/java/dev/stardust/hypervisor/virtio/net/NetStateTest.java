@@ -41,7 +41,8 @@ class NetStateTest {
         newer[0] = 2;
         Exception e = assertThrows(IllegalArgumentException.class, () -> NetState.parse(newer));
         assertEquals(
-                "the saved state of a network device cannot be read: it has version 2, but this Stardust release supports only version 1", e.getMessage());
+                "the saved state of a network device cannot be read: it has version 2, but this Stardust release supports only version 1",
+                e.getMessage());
     }
 
     @Property(tries = 2000, seed = "1")
@@ -53,7 +54,8 @@ class NetStateTest {
         try {
             assertArrayEquals(bytes, NetState.parse(bytes).toBytes());
         } catch (IllegalArgumentException e) {
-            assertTrue(e.getMessage().startsWith("the saved state of a network device cannot be read: "), e.getMessage());
+            assertTrue(
+                    e.getMessage().startsWith("the saved state of a network device cannot be read: "), e.getMessage());
         }
     }
 }

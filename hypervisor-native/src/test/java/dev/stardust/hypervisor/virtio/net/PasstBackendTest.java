@@ -19,7 +19,7 @@ import net.jqwik.api.Property;
 import org.agrona.concurrent.UnsafeBuffer;
 import org.junit.jupiter.api.Test;
 
-/** The other end of the connection is the test. */
+/** Tests the passt backend, with the test acting as passt. */
 class PasstBackendTest {
     private static final long SYS_SOCKETPAIR = 53;
     private static final int AF_UNIX = 1;
@@ -127,7 +127,7 @@ class PasstBackendTest {
     }
 
     @Test
-    void impossibleLengthIsAnErrorForGood() {
+    void invalidLengthIsPermanentError() {
         for (int length : new int[] {13, NetBackend.MAX_BYTES - HEADER + 1, -1, Integer.MIN_VALUE}) {
             try (Pair pair = new Pair()) {
                 pair.tell(ByteBuffer.allocate(4).putInt(length).array());
@@ -139,7 +139,7 @@ class PasstBackendTest {
     }
 
     @Test
-    void peerThatIsGoneIsAnErrorBothWays() {
+    void disconnectedPeerFailsReadsAndWrites() {
         Pair pair = new Pair();
         Libc.C.close(pair.other);
         assertEquals(-Errno.ECONNRESET, pair.read());

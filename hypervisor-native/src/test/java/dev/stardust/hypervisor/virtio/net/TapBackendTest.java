@@ -20,7 +20,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Two guests whose taps are ports of one bridge, in a network namespace of the test's own. */
+/** Tests two guests whose TAP interfaces share a bridge in a private network namespace. */
 class TapBackendTest {
     private static final long DATA = 0x1_0000;
     private static final int HEADER = NetBackend.HEADER_BYTES;
@@ -30,7 +30,7 @@ class TapBackendTest {
     private final NetNamespace namespace = new NetNamespace();
     private final QueueWorker worker = new QueueWorker("test-virtio-net");
 
-    /** A guest with one tap, whose eight receive buffers are as large as any frame. */
+    /** A test guest with one TAP interface and eight receive buffers of the maximum frame size. */
     private final class Side implements AutoCloseable {
         private static final int BUFFER_BYTES = 0x1_1000;
 
@@ -120,7 +120,7 @@ class TapBackendTest {
     }
 
     @Test
-    void checksumThatWasLeftToTheHostIsMadeForADriverThatWantsItDone() throws Exception {
+    void hostCompletesChecksumForDriverWithoutOffload() throws Exception {
         byte[] payload = TcpFrame.payload(1000);
         try (Side a = new Side("tapa", 1, 0);
                 Side b = new Side("tapb", 2, VERSION_1)) {
@@ -135,7 +135,7 @@ class TapBackendTest {
     }
 
     @Test
-    void largeFrameIsCutForADriverThatTakesNone() throws Exception {
+    void largeFrameIsSegmentedForDriverWithoutTso() throws Exception {
         byte[] payload = TcpFrame.payload(4100);
         try (Side a = new Side("tapa", 1, 0);
                 Side b = new Side("tapb", 2, VERSION_1)) {
@@ -153,7 +153,7 @@ class TapBackendTest {
     }
 
     @Test
-    void largeFrameStaysWholeForADriverThatTakesIt() throws Exception {
+    void largeFrameStaysWholeForDriverWithTso() throws Exception {
         byte[] payload = TcpFrame.payload(60_000);
         try (Side a = new Side("tapa", 1, 0);
                 Side b = new Side("tapb", 2, 0)) {
@@ -197,7 +197,7 @@ class TapBackendTest {
     }
 
     @Test
-    void tapThatIsRemovedMeanwhileHurtsNobody() throws Exception {
+    void removingTapInUseIsHarmless() throws Exception {
         try (Side a = new Side("tapa", 1, 0)) {
             namespace.run("ip link del dev tapa");
             a.send(TcpFrame.partial(TcpFrame.payload(100), 0));
@@ -226,7 +226,7 @@ class TapBackendTest {
     }
 
     @Test
-    void whatCannotBeOpenedIsNamed() {
+    void openErrorNamesInterface() {
         NativeException absent =
                 assertThrows(NativeException.class, () -> namespace.call(() -> TapBackend.open("nothing")));
         assertEquals("opening TAP interface nothing failed: ENODEV, no such device", absent.getMessage());
@@ -243,7 +243,7 @@ class TapBackendTest {
     }
 
     @Test
-    void descriptorOfSomethingElseIsRefusedAndStaysOpen() {
+    void nonTapDescriptorIsRefusedAndStaysOpen() {
         try (EventFd event = new EventFd()) {
             assertThrows(IllegalArgumentException.class, () -> new TapBackend(event.fd()));
             event.signal();

@@ -3,7 +3,7 @@ package dev.stardust.hypervisor.virtio.net;
 import java.nio.ByteBuffer;
 import java.util.Random;
 
-/** Ethernet frames of TCP over IPv4 without options, behind a header of offloads. */
+/** Builds Ethernet frames with TCP over IPv4, without options, preceded by a virtio-net header. */
 final class TcpFrame {
     static final int ETHERNET = 14;
     static final int IP = 20;

@@ -8,7 +8,7 @@ import dev.stardust.hypervisor.virtio.TestGuest;
 import dev.stardust.hypervisor.virtio.VirtioDevice;
 import java.util.Random;
 
-/** An entropy device under a hostile driver, which may have its rings filled with random bytes. */
+/** An entropy device for fuzzing. The driver may ask it to overwrite its own rings with random bytes. */
 public final class HostileRng implements HostileSubject {
     private static final int BYTES = 64;
     private static final long DATA = 0x8000;

@@ -58,7 +58,7 @@ class RngDeviceTest {
     }
 
     @Test
-    void requestWithoutRoomIsGivenBack() {
+    void zeroLengthRequestCompletes() {
         try (GuestMemory memory = GuestMemory.create(RAM_BYTES);
                 RngDevice device = new RngDevice(RateLimit.NONE);
                 TestGuest guest = new TestGuest(device, memory)) {
@@ -71,7 +71,7 @@ class RngDeviceTest {
     }
 
     @Test
-    void limitIsKeptAndServingGoesOnByItself() throws InterruptedException {
+    void rateLimitIsEnforcedAndServingResumes() throws InterruptedException {
         RateLimit limit = new RateLimit(new Rate(10_000, 1000, 0), Rate.UNLIMITED);
         try (GuestMemory memory = GuestMemory.create(RAM_BYTES);
                 RngDevice device = new RngDevice(limit);

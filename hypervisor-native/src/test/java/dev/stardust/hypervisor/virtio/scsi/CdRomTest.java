@@ -13,7 +13,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The commands, as a driver sends them. */
+/** Tests the CD drive's SCSI commands as a guest driver sends them. */
 class CdRomTest {
     private static final String LUN_1 = "01 00 40 01 00 00 00 00";
     private static final int ROOM = 512;
@@ -54,7 +54,7 @@ class CdRomTest {
     }
 
     @Test
-    void readsBringBlocksOfTheDisc() {
+    void readsReturnDiscBlocks() {
         assertReads("28 00 00000003 00 0002 00", 3, 2);
         assertReads("a8 00 00000000 00000014 00 00", 0, 20);
         assertReads("88 00 0000000000000013 00000001 00 00", 19, 1);
@@ -79,7 +79,7 @@ class CdRomTest {
     }
 
     @Test
-    void readWithoutRoomForItIsAnOverrun() {
+    void readIntoSmallBufferIsOverrun() {
         assertEquals(-ScsiResponse.OVERRUN, guest.command("28 00 00000000 00 0002 00", 4095));
         assertEquals(4095, guest.residual());
         assertEquals(-ScsiResponse.OVERRUN, guest.command("25 00 00000000 00 0000 00", 7));
@@ -126,7 +126,7 @@ class CdRomTest {
     }
 
     @Test
-    void inquiryTellsARemovableCdDrive() {
+    void inquiryReportsRemovableCdDrive() {
         String name = "STARDUSTVIRTUAL CD-ROM  1   ";
         String standard = "058005021f000002" + hexOf(name);
         assertBrings(standard, "12 00 00 00ff 00");
@@ -143,7 +143,7 @@ class CdRomTest {
     }
 
     @Test
-    void capacityIsThatOfWholeBlocks() {
+    void capacityCountsWholeBlocks() {
         assertBrings("00000013 00000800", "25 00 00000000 00 0000 00");
         assertBrings("0000000000000013 00000800" + "00".repeat(20), "9e 10 0000000000000000 00000020 00 00");
         assertBrings("0000000000000013 00000800", "9e 10 0000000000000000 0000000c 00 00");
@@ -151,7 +151,7 @@ class CdRomTest {
     }
 
     @Test
-    void modePagesTellADriveThatReadsAndDoesNotEject() {
+    void modePagesReportReadOnlyDriveWithoutEject() {
         String recovery = "010a 0005 0000 0000 0000 0000";
         String capabilities = "2a14 0b00 0000 2000 1b90 0000 0200 1b90 0000 0000 0000";
         assertBrings("19 000000" + capabilities, "1a 00 2a 00 ff 00");
@@ -184,7 +184,7 @@ class CdRomTest {
     }
 
     @Test
-    void configurationTellsProfileAndFeatures() {
+    void configurationReportsProfileAndFeatures() {
         String profiles = "00000308 00100000 00080100";
         String core = "00010b08 00000001 00000000";
         String morphing = "00020704 00000000";
@@ -203,7 +203,7 @@ class CdRomTest {
     }
 
     @Test
-    void nothingHappensToTheMedium() {
+    void reportsNoMediaEvents() {
         assertBrings("0004 04 10 00020000", "4a 01 0000 10 0000 0200 00");
         assertBrings("0000 80 10", "4a 01 0000 02 0000 0200 00");
         assertBrings("0004 04 10", "4a 01 0000 ff 0000 0004 00");
@@ -225,7 +225,7 @@ class CdRomTest {
     }
 
     @Test
-    void attentionIsToldOnceByACommandOrByRequestSense() {
+    void unitAttentionIsReportedOnce() {
         String noSense = "70 00 00 00000000 0a 00000000 0000 00000000";
         String powerOn = "70 00 06 00000000 0a 00000000 2900 00000000";
         assertBrings(noSense, "03 00 0000 ff 00");
@@ -249,7 +249,7 @@ class CdRomTest {
     }
 
     @Test
-    void unitsThatAreNotThereSaySo() {
+    void missingUnitsAreReported() {
         assertEquals(Sense.UNIT_NOT_SUPPORTED, guest.command(LUN_1, ScsiGuest.hex("00"), ROOM));
         assertEquals(Sense.UNIT_NOT_SUPPORTED, guest.command(LUN_1, ScsiGuest.hex("28 00 00000000 00 0001 00"), ROOM));
         assertEquals(Sense.NONE, guest.command(LUN_1, ScsiGuest.hex("12 00 00 0024 00"), ROOM));

@@ -8,7 +8,7 @@ import dev.stardust.hypervisor.virtio.VirtioDevice;
 import dev.stardust.hypervisor.virtio.blk.HeapDisk;
 import java.util.Random;
 
-/** A CD under a hostile driver: its disc checks that it is asked for nothing that it does not have. */
+/** A CD drive for fuzzing, whose backend checks that all requests are in bounds. */
 public final class HostileCd implements HostileSubject {
     private static final int DISC_BYTES = 16 << 10;
     private static final int CONTROL_QUEUE = 0;

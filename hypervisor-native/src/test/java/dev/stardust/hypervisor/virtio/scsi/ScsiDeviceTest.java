@@ -12,7 +12,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** What lies between the driver and the commands: queues, configuration, requests, task management. */
+/** Tests the virtio-scsi transport: queues, configuration, requests and task management. */
 class ScsiDeviceTest {
     private ScsiGuest guest;
 
@@ -35,7 +35,7 @@ class ScsiDeviceTest {
     }
 
     @Test
-    void configurationTellsOneTargetWithOneUnit() {
+    void configurationReportsOneTargetWithOneUnit() {
         assertEquals(8, guest.driver.readRegister(8));
         long[] expected = {1, 126, 2048, 128, 16, 96, 32, 0, 0};
         for (int i = 0; i < expected.length; i++) {
@@ -46,7 +46,7 @@ class ScsiDeviceTest {
     }
 
     @Test
-    void onlySensibleSizesAreTaken() {
+    void onlyValidSizesAreAccepted() {
         writeConfig(24, 4, 15);
         writeConfig(24, 4, 257);
         writeConfig(24, 2, 16);
@@ -84,7 +84,7 @@ class ScsiDeviceTest {
     }
 
     @Test
-    void requestMayBeCutAnywhere() {
+    void requestMayBeSplitAtAnyOffset() {
         guest.putHeader(ScsiGuest.UNIT, ScsiGuest.hex("28 00 00000001 00 0001 00"));
         guest.driver.descriptor(2, 0, ScsiGuest.HEADER, 20, TestGuest.NEXT, 1);
         guest.driver.descriptor(2, 1, ScsiGuest.HEADER + 20, 31, TestGuest.NEXT, 2);
@@ -191,7 +191,7 @@ class ScsiDeviceTest {
     }
 
     @Test
-    void controlRequestWithoutRoomForItsAnswerFaults() {
+    void controlRequestWithShortResponseBufferFaults() {
         control("01000000" + ScsiGuest.UNIT + "00000000", 4);
         assertFaults("4 writable bytes, but its response needs 5");
     }
@@ -217,7 +217,9 @@ class ScsiDeviceTest {
     @Test
     void impossibleDiscsAreRefused() {
         Exception e = assertThrows(IllegalArgumentException.class, () -> new ScsiDevice(new HeapDisk(2047), "cd"));
-        assertEquals("the CD image has only 2047 bytes, but needs at least 2048. Check that the file is an ISO image", e.getMessage());
+        assertEquals(
+                "the CD image has only 2047 bytes, but needs at least 2048. Check that the file is an ISO image",
+                e.getMessage());
         assertThrows(IllegalArgumentException.class, () -> new ScsiDevice(new HeapDisk(2048), "x".repeat(21)));
     }
 }

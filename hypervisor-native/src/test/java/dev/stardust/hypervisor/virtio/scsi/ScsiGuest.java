@@ -6,7 +6,7 @@ import dev.stardust.hypervisor.virtio.blk.HeapDisk;
 import java.util.HexFormat;
 import java.util.Random;
 
-/** A guest with a CD of random bytes, whose commands have a header, a response and one buffer. */
+/** A test guest with a CD of random bytes. Its commands consist of a header, a response and one buffer. */
 final class ScsiGuest implements AutoCloseable {
     static final int BLOCKS = 20;
     static final long HEADER = 0x8000;

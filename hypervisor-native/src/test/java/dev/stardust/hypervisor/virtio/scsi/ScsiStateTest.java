@@ -47,7 +47,7 @@ class ScsiStateTest {
     }
 
     @Test
-    void restoredDriveGoesOnAsItWas() {
+    void restoredDriveKeepsItsState() {
         try (ScsiGuest guest = new ScsiGuest();
                 ScsiGuest other = new ScsiGuest()) {
             guest.driver.start();

@@ -12,7 +12,7 @@ import org.agrona.concurrent.UnsafeBuffer;
 
 class ConnectLineTest {
     @Property(tries = 5000, seed = "1")
-    void anyLineIsTakenApartOrRefused(@ForAll byte[] bytes, @ForAll long seed) {
+    void anyLineIsParsedOrRefused(@ForAll byte[] bytes, @ForAll long seed) {
         Random random = new Random(seed);
         byte[] line = ("CONNECT " + (random.nextBoolean() ? random.nextInt() : random.nextLong(1L << 34)) + "\n")
                 .getBytes(StandardCharsets.US_ASCII);

@@ -6,7 +6,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.ByteArrayOutputStream;
 import java.util.Arrays;
 
-/** A guest's end of a connection, with a window of its own and the credit rules of section 5.10.6.3. */
+/**
+ * The guest side of a vsock connection, with its own receive window and the credit rules of virtio 1.2, section
+ * 5.10.6.3.
+ */
 final class GuestStream {
     private final VsockGuest guest;
     private final int guestPort;

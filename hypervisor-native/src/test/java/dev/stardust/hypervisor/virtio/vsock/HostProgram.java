@@ -11,7 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Arrays;
 
-/** A program of the host at a unix socket, with blocking calls. */
+/** A blocking Unix socket client that plays the role of a host program. */
 final class HostProgram implements AutoCloseable {
     private final SocketChannel channel;
 

@@ -13,7 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 
-/** Programs of a host that come and go, behind a folder of sockets of their own. None of them ever waits. */
+/** Simulates non-blocking host programs that connect and disconnect at random, using their own socket directory. */
 final class HostilePrograms implements AutoCloseable {
     /** The port of the host at which one listens. */
     static final int PORT = 1;

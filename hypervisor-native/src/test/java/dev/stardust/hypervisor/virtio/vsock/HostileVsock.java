@@ -11,7 +11,7 @@ import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.util.Random;
 
-/** A socket device under a hostile driver, beside host programs that come and go. */
+/** A vsock device for fuzzing, with host programs that connect and disconnect. */
 public final class HostileVsock implements HostileSubject {
     private static final long GUEST = 3;
 

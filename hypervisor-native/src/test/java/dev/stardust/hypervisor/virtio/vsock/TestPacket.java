@@ -3,7 +3,7 @@ package dev.stardust.hypervisor.virtio.vsock;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
-/** A packet as a guest sees it. */
+/** A vsock packet, as the guest sees it. */
 record TestPacket(
         long srcCid,
         int srcPort,

@@ -26,7 +26,7 @@ class VsockAllocationTest {
     Path dir;
 
     @Test
-    void bytesGoThereAndBackWithoutAllocating() {
+    void roundTripDoesNotAllocate() {
         Path socket = dir.resolve("v");
         int server = UnixSocket.listen(dir.resolve("v_1"), 1);
         ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();

@@ -83,7 +83,7 @@ class VsockDeviceTest {
     }
 
     @Test
-    void lineMayComeInPiecesAndInSmallLetters() throws IOException {
+    void connectLineMayBeFragmentedAndLowerCase() throws IOException {
         try (HostProgram program = HostProgram.connect(socket)) {
             for (String piece : "connect 4294967294".split("")) {
                 program.write(piece);
@@ -95,7 +95,7 @@ class VsockDeviceTest {
     }
 
     @Test
-    void hostProgramThatSaysSomethingElseIsCutOff() throws IOException {
+    void invalidConnectLineClosesConnection() throws IOException {
         for (String line : new String[] {"HELLO 52\n", "CONNECT x\n", "CONNECT \n", "CONNECT 4294967296\n"}) {
             try (HostProgram program = HostProgram.connect(socket)) {
                 program.write(line);
@@ -133,7 +133,7 @@ class VsockDeviceTest {
     }
 
     @Test
-    void connectionIsRefusedWhereNobodyListens() {
+    void connectionWithoutListenerIsRefused() {
         guest.send(packet(PacketHeader.REQUEST, 1000, PORT));
         TestPacket answer = guest.expect(PacketHeader.RST);
         assertEquals(PORT, answer.srcPort());
@@ -174,7 +174,7 @@ class VsockDeviceTest {
     }
 
     @Test
-    void hostProgramThatDoesNotReadHoldsUpNobodyElse() throws IOException {
+    void stalledHostProgramDoesNotBlockOthers() throws IOException {
         byte[] bytes = random(2 << 20, 2);
         try (ServerSocketChannel server = HostProgram.listen(portSocket(PORT))) {
             GuestStream slow = GuestStream.connect(guest, 1000, PORT, WINDOW);
@@ -213,7 +213,7 @@ class VsockDeviceTest {
     }
 
     @Test
-    void guestThatGivesNoRoomGetsNothing() throws IOException {
+    void guestWithoutCreditReceivesNothing() throws IOException {
         try (ServerSocketChannel server = HostProgram.listen(portSocket(PORT))) {
             GuestStream.connect(guest, 1000, PORT, 0);
             try (HostProgram program = HostProgram.accept(server)) {
@@ -231,7 +231,7 @@ class VsockDeviceTest {
     }
 
     @Test
-    void guestIsToldOfRoomWhenItAsks() throws IOException {
+    void creditRequestIsAnswered() throws IOException {
         try (ServerSocketChannel server = HostProgram.listen(portSocket(PORT))) {
             GuestStream stream = GuestStream.connect(guest, 1000, PORT, WINDOW);
             try (HostProgram program = HostProgram.accept(server)) {
@@ -246,7 +246,7 @@ class VsockDeviceTest {
     }
 
     @Test
-    void eachSideEndsOnItsOwn() throws IOException {
+    void eachSideShutsDownIndependently() throws IOException {
         try (ServerSocketChannel server = HostProgram.listen(portSocket(PORT))) {
             GuestStream stream = GuestStream.connect(guest, 1000, PORT, WINDOW);
             try (HostProgram program = HostProgram.accept(server)) {
@@ -266,7 +266,7 @@ class VsockDeviceTest {
     }
 
     @Test
-    void hostProgramThatEndsWritingStillReads() throws IOException {
+    void halfClosedHostProgramStillReads() throws IOException {
         try (HostProgram program = HostProgram.ask(socket, PORT)) {
             program.write("question");
             program.endWriting();
@@ -283,7 +283,7 @@ class VsockDeviceTest {
     }
 
     @Test
-    void guestThatReadsNoMoreFailsTheHostProgramsWrites() throws IOException {
+    void guestReceiveShutdownFailsHostWrites() throws IOException {
         try (ServerSocketChannel server = HostProgram.listen(portSocket(PORT))) {
             GuestStream stream = GuestStream.connect(guest, 1000, PORT, WINDOW);
             HostProgram program = HostProgram.accept(server);
@@ -304,7 +304,7 @@ class VsockDeviceTest {
     }
 
     @Test
-    void whatTheGuestSentBeforeItEndedArrives() throws IOException {
+    void dataSentBeforeShutdownArrives() throws IOException {
         byte[] bytes = random(VsockConnection.WINDOW_BYTES, 3);
         try (ServerSocketChannel server = HostProgram.listen(portSocket(PORT))) {
             GuestStream stream = GuestStream.connect(guest, 1000, PORT, WINDOW);
@@ -330,7 +330,7 @@ class VsockDeviceTest {
     }
 
     @Test
-    void deathOfAHostProgramEndsItsConnection() throws IOException {
+    void hostProgramExitClosesConnection() throws IOException {
         try (ServerSocketChannel server = HostProgram.listen(portSocket(PORT))) {
             GuestStream stream = GuestStream.connect(guest, 1000, PORT, WINDOW);
             HostProgram program = HostProgram.accept(server);
@@ -347,7 +347,7 @@ class VsockDeviceTest {
     }
 
     @Test
-    void deathOfAHostProgramThatHadNotReadIsAReset() throws IOException {
+    void hostProgramExitWithUnreadDataResetsConnection() throws IOException {
         try (ServerSocketChannel server = HostProgram.listen(portSocket(PORT))) {
             GuestStream stream = GuestStream.connect(guest, 1000, PORT, WINDOW);
             HostProgram program = HostProgram.accept(server);
@@ -360,7 +360,7 @@ class VsockDeviceTest {
     }
 
     @Test
-    void hostProgramThatGivesUpBeforeTheGuestAnsweredIsReset() throws IOException {
+    void hostDisconnectBeforeAcceptResetsConnection() throws IOException {
         HostProgram program = HostProgram.ask(socket, PORT);
         TestPacket request = guest.expect(PacketHeader.REQUEST);
         program.close();
@@ -370,7 +370,7 @@ class VsockDeviceTest {
     }
 
     @Test
-    void resetByTheGuestEndsTheHostProgramsConnection() throws IOException {
+    void guestResetClosesHostConnection() throws IOException {
         try (HostProgram program = HostProgram.ask(socket, PORT)) {
             GuestStream stream = GuestStream.accept(guest, PORT, WINDOW);
             assertEquals(14, program.read(14).length);
@@ -407,7 +407,7 @@ class VsockDeviceTest {
     }
 
     @Test
-    void moreConnectionsThanThereIsRoomForAreRefused() throws IOException {
+    void connectionsBeyondLimitAreRefused() throws IOException {
         HostProgram[] programs = new HostProgram[MAX_CONNECTIONS];
         for (int i = 0; i < MAX_CONNECTIONS; i++) {
             programs[i] = HostProgram.ask(socket, PORT);
@@ -430,7 +430,7 @@ class VsockDeviceTest {
     }
 
     @Test
-    void packetsOfNoConnectionAreReset() {
+    void packetsForUnknownConnectionAreReset() {
         for (int op : new int[] {0, 2, 4, 5, 6, 7, 9, 0xffff}) {
             guest.send(packet(op, 7, 8));
             TestPacket answer = guest.expect(PacketHeader.RST);
@@ -450,7 +450,7 @@ class VsockDeviceTest {
     }
 
     @Test
-    void guestThatBreaksTheRulesOfAConnectionIsReset() throws IOException {
+    void protocolViolationResetsConnection() throws IOException {
         try (ServerSocketChannel server = HostProgram.listen(portSocket(PORT))) {
             for (int i = 0; i < 6; i++) {
                 GuestStream stream = GuestStream.connect(guest, 1000 + i, PORT, WINDOW);
@@ -497,7 +497,8 @@ class VsockDeviceTest {
             rude.sendRaw(new byte[43]);
             VsockGuest.awaitTrue("a fault", () -> rude.driver().faults().size() == 1);
             String fault = rude.driver().faults().get(0);
-            assertTrue(fault.endsWith("queue 1: a request has 43 readable bytes, but its header alone needs 44"), fault);
+            assertTrue(
+                    fault.endsWith("queue 1: a request has 43 readable bytes, but its header alone needs 44"), fault);
         }
     }
 
@@ -531,7 +532,7 @@ class VsockDeviceTest {
     }
 
     @Test
-    void pausedDeviceGoesOnWithItsConnections() throws IOException {
+    void connectionsSurvivePause() throws IOException {
         try (ServerSocketChannel server = HostProgram.listen(portSocket(PORT))) {
             GuestStream stream = GuestStream.connect(guest, 1000, PORT, WINDOW);
             try (HostProgram program = HostProgram.accept(server)) {
@@ -546,7 +547,7 @@ class VsockDeviceTest {
     }
 
     @Test
-    void driverThatStartsAnewHasNoConnections() throws IOException {
+    void driverResetClosesAllConnections() throws IOException {
         try (ServerSocketChannel server = HostProgram.listen(portSocket(PORT))) {
             GuestStream.connect(guest, 1000, PORT, WINDOW);
             try (HostProgram program = HostProgram.accept(server);
@@ -560,7 +561,7 @@ class VsockDeviceTest {
     }
 
     @Test
-    void configurationIsTheGuestsNumber() {
+    void configurationReportsGuestCid() {
         TestGuest driver = guest.driver();
         assertEquals(19, driver.readRegister(8));
         assertEquals(3, driver.transport().read(0x100, 8));

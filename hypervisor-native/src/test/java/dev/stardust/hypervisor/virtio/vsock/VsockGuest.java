@@ -10,7 +10,7 @@ import dev.stardust.hypervisor.virtio.TestQueue;
 import java.nio.file.Path;
 import java.util.List;
 
-/** A guest with a socket driver, served by a worker's thread as in a machine. Used by one thread. */
+/** A test guest with a vsock driver, served by a queue worker thread as in a real machine. Not thread-safe. */
 final class VsockGuest implements AutoCloseable {
     static final long CID = 3;
     static final int BUFFERS = 32;

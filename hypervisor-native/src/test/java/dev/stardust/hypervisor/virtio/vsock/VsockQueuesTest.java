@@ -16,7 +16,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What becomes of queues that are full or wrong, step by step: the test's thread is the worker. */
+/** Tests full and malformed vsock queues step by step, with the test's thread acting as the queue worker. */
 class VsockQueuesTest {
     private static final int SIZE = 16;
     private static final long PACKET = 0x8_0000;
@@ -74,7 +74,7 @@ class VsockQueuesTest {
     }
 
     @Test
-    void guestThatFetchesNoAnswersIsHeardNoMoreUntilItDoes() {
+    void transmitStallsUntilGuestReadsReplies() {
         int sent = 0;
         while (transmit(PacketHeader.RW, sent)) {
             sent++;
@@ -92,17 +92,19 @@ class VsockQueuesTest {
     }
 
     @Test
-    void bufferWithoutRoomForPayloadStopsTheDevice() {
+    void bufferWithoutPayloadSpaceStopsDevice() {
         transmit(PacketHeader.RW, 1);
         queues.get(RECEIVE).offer(BUFFER, 44, true);
         queues.get(RECEIVE).serve();
         assertEquals(1, guest.faults().size());
         String fault = guest.faults().get(0);
-        assertTrue(fault.endsWith("a vsock receive buffer has 44 writable bytes, but the packet header alone needs 44"), fault);
+        assertTrue(
+                fault.endsWith("a vsock receive buffer has 44 writable bytes, but the packet header alone needs 44"),
+                fault);
     }
 
     @Test
-    void headerAndPayloadMayBeCutAnywhere() throws Exception {
+    void headerAndPayloadMayBeSplitAtAnyOffset() throws Exception {
         try (ServerSocketChannel server = HostProgram.listen(dir.resolve("v_" + PORT))) {
             transmit(PacketHeader.REQUEST, 7);
             assertEquals(PacketHeader.RESPONSE, receive(100).op());
@@ -133,7 +135,7 @@ class VsockQueuesTest {
     }
 
     @Test
-    void connectionsTakeTurnsWhateverTheyHave() throws Exception {
+    void connectionsAreServedRoundRobin() throws Exception {
         try (ServerSocketChannel server = HostProgram.listen(dir.resolve("v_" + PORT))) {
             HostProgram[] programs = new HostProgram[3];
             for (int i = 0; i < 3; i++) {
@@ -192,7 +194,7 @@ class VsockQueuesTest {
     }
 
     @Test
-    void guestThatResetsWhatWasGivenUpIsToldNothing() throws Exception {
+    void resetOfAbandonedConnectionGetsNoReply() throws Exception {
         answer(PacketHeader.RST, 0, givenUp());
         assertEquals(0, device.connections());
         queues.get(RECEIVE).offer(BUFFER, 100, true);
@@ -201,7 +203,7 @@ class VsockQueuesTest {
     }
 
     @Test
-    void guestThatEndsWhatWasGivenUpIsToldOfTheReset() throws Exception {
+    void shutdownOfAbandonedConnectionGetsReset() throws Exception {
         for (int flags : new int[] {PacketHeader.NO_SEND, PacketHeader.NEITHER}) {
             answer(PacketHeader.SHUTDOWN, flags, givenUp());
             assertEquals(PacketHeader.RST, receive(100).op());
@@ -210,7 +212,7 @@ class VsockQueuesTest {
     }
 
     @Test
-    void guestThatAcceptsWhatWasGivenUpIsReset() throws Exception {
+    void acceptOfAbandonedConnectionGetsReset() throws Exception {
         HostProgram program = HostProgram.ask(dir.resolve("v"), 5);
         queues.get(RECEIVE).serve();
         TestPacket request = receive(100);
@@ -223,7 +225,7 @@ class VsockQueuesTest {
     }
 
     @Test
-    void hostProgramThatSaysNothingAndLeavesTakesNoPlace() throws Exception {
+    void silentDisconnectedHostProgramFreesItsSlot() throws Exception {
         try (HostProgram program = HostProgram.connect(dir.resolve("v"))) {
             queues.get(RECEIVE).serve();
             assertEquals(1, device.connections());
