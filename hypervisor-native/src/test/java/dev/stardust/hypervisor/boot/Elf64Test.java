@@ -100,8 +100,7 @@ class Elf64Test {
     }
 
     @Property(tries = 2000, seed = "1")
-    void fuzzedNotesStayInBoundsOrAreRefused(
-            @ForAll @Size(max = 64) byte[] junk, @ForAll @IntRange(max = 3) int keep) {
+    void fuzzedNotesStayInBoundsOrAreRefused(@ForAll @Size(max = 64) byte[] junk, @ForAll @IntRange(max = 3) int keep) {
         // Small numbers in the places of sizes let some of them pass.
         for (int i = 0; i < junk.length; i++) {
             junk[i] = (byte) (i % 4 > keep ? 0 : i % 4 == 0 ? junk[i] & 0x1f : junk[i]);

@@ -170,7 +170,8 @@ class MultibootHeaderTest {
         "2, 0x100000, 0xffffffff, 0x1000, 0xffe000",
         "2, 0x100000, 0x800000, 0x200000, 0x600000",
     })
-    void relocatableKernelLoadsAtPreferredAddress(int preference, String min, String max, String alignment, String expected) {
+    void relocatableKernelLoadsAtPreferredAddress(
+            int preference, String min, String max, String alignment, String expected) {
         MultibootImage image = image(TestMultiboot.version2(tag(
                 10,
                 0,

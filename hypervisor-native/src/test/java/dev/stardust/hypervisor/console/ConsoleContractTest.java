@@ -22,8 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ConsoleContractTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void deliversAllInputAndStalledClientBlocksNobody(boolean linux, @TempDir Path folder)
-            throws Exception {
+    void deliversAllInputAndStalledClientBlocksNobody(boolean linux, @TempDir Path folder) throws Exception {
         Path path = folder.resolve("s");
         byte[] keys = new byte[3 * InputQueue.CAPACITY];
         new Random(1).nextBytes(keys);

@@ -344,7 +344,9 @@ class KvmMachineTest {
         assertRefused(good.withCpus(0, CpuTemplate.HOST), "vCPUs must be 1 to 32, not 0");
         assertRefused(good.withCpus(33, CpuTemplate.HOST), "vCPUs must be 1 to 32, not 33");
         assertRefused(MachineSpec.of("", 8, log), "name");
-        assertRefused(good.withDisks(List.of(new Disk("d", false))), "1 disks are specified, but 0 disk backends were provided");
+        assertRefused(
+                good.withDisks(List.of(new Disk("d", false))),
+                "1 disks are specified, but 0 disk backends were provided");
         assertRefused(good.withBoot(BootSpec.of(dir.resolve("no"), "")), "cannot read the kernel");
         assertRefused(good.withBase(dir.resolve("no")), "base");
         assertRefused(MachineSpec.of("a", 8, dir.resolve("no").resolve("log")), "serial log");
