@@ -1,17 +1,17 @@
-# What people type every day, as they type it to docker or podman: $it is one command or the other. A shell runs the lines one after
-# the other in one folder, in which the image box.tar is; each line finds what those before it left.
+# Everyday Docker and Podman commands, with their expected results. $it is the program under test: stardust or podman.
+# A shell runs the rows in order, in one directory that contains the image box.tar. A row may depend on earlier rows.
 #
-#   type    the line
-#   out     all that it prints, or a pattern of that between slashes; nothing if missing
-#   err     a word that the error says; if missing, nothing is asked of it
-#   code    its exit code; 0 if missing
-#   podman  what of these is other with podman; 'why' is the row that tells of it in "Coming from docker or podman" of the user guide
+#   type    the command line
+#   out     the complete standard output, or a regular expression for it between slashes (default: no output)
+#   err     text that standard error must contain (default: not checked)
+#   code    the exit code (default: 0)
+#   podman  the fields that differ with podman; 'why' names the topic under "Differences" in docs/guides/docker.md
 rows:
   - type: $it load -i box.tar
     out: "Loaded image: box\n"
     podman: {out: "Loaded image: localhost/box:latest\n", why: names of images}
 
-  # One VM a line: these take the time.
+  # Each of these rows starts a VM, so they take most of the time.
   - type: $it run --rm box
     out: "the image's own\n"
   - type: echo typed | $it run --rm -i box sh -c 'cat; echo "$@"; echo bad >&2; exit 3' - 'a  b' '$HOME' '*'
@@ -44,7 +44,7 @@ rows:
   - type: $it run -d --name web -v data:/data --label team=a -p 127.0.0.1:$port:80 box sh -c 'trap "echo bye; exit 4" TERM; echo one; echo two; while :; do sleep 0.1; done'
     out: "web\n"
     podman:
-      # Without the port: that would take a network of its own.
+      # No port is published, because podman would need a separate network for it.
       type: $it run -d --name web -v data:/data --label team=a box sh -c 'trap "echo bye; exit 4" TERM; echo one; echo two; while :; do sleep 0.1; done'
       out: '/[0-9a-f]{64}\n/'
       why: ids

@@ -92,9 +92,10 @@ class DiskFullTest {
     }
 
     private static void awaitWaiting(String vm, boolean waits) {
-        LocalCluster.await(vm + (waits ? " waits" : " waits no more"), LIMIT_MS, () -> vm(vm).path("reason")
-                .asText()
-                .equals(waits ? WAITING : ""));
+        LocalCluster.await(
+                vm + (waits ? " is waiting for disk space" : " is no longer waiting for disk space"),
+                LIMIT_MS,
+                () -> vm(vm).path("reason").asText().equals(waits ? WAITING : ""));
         assertEquals("running", vm(vm).path("state").asText());
     }
 
@@ -145,14 +146,14 @@ class DiskFullTest {
         String listed = cli.run("ps").ok().out();
         assertTrue(listed.matches("(?s).*\nwriter +running .*" + small.name() + " .*" + WAITING + ".*"), listed);
         assertEquals("alive\n", shell("writer", "echo alive"));
-        assertTrue(!writing.isDone(), "the guest was told that its writes are safe");
+        assertTrue(!writing.isDone(), "the guest's flush completed although the disk is full");
         Files.delete(ballast);
         String after = writing.get(LIMIT_MS, TimeUnit.MILLISECONDS);
         awaitWaiting("writer", false);
 
         ProcessHandle.of(vm("writer").path("workerPid").asLong()).orElseThrow().destroyForcibly();
         LocalCluster.await(
-                "it has failed",
+                "VM writer has failed",
                 LIMIT_MS,
                 () -> vm("writer").path("state").asText().equals("failed"));
         cli.run("start", "writer").ok();
@@ -191,7 +192,8 @@ class DiskFullTest {
         awaitWaiting("moves", false);
         long moved =
                 GuestLog.read(other.serialLog("moves")).last().orElseThrow().diskWrote();
-        LocalCluster.await("it writes there", LIMIT_MS, () -> GuestLog.read(other.serialLog("moves"))
+        LocalCluster.await("the guest writes to its disk on the target host", LIMIT_MS, () -> GuestLog.read(
+                        other.serialLog("moves"))
                 .last()
                 .filter(beat -> beat.diskWrote() > moved + 1000)
                 .isPresent());

@@ -128,10 +128,11 @@ class DistantImageTest {
         String script = "echo hello; exec sleep 100000";
         cli.run("run", "-d", "--name", "far", "--host", here.name(), "distant", "sh", "-c", script)
                 .ok();
-        LocalCluster.await("it speaks", LIMIT_MS, () -> log("far").contains("hello"));
+        LocalCluster.await(
+                "the guest has printed hello", LIMIT_MS, () -> log("far").contains("hello"));
         long fetched = fetchedBytes() - before;
         System.out.printf(
-                "DistantImageTest: when its guest spoke, after %.1f s, %.1f of %.0f MB of its image had come%n",
+                "DistantImageTest: at the first guest output, after %.1f s, %.1f of %.0f MB were fetched%n",
                 (System.nanoTime() - beganNs) / 1e9, fetched / 1e6, IMAGE_BYTES / 1e6);
         assertTrue(fetched < IMAGE_BYTES / 10, fetched + " bytes were fetched");
     }
@@ -145,9 +146,9 @@ class DistantImageTest {
             awaitReason(WAITING);
             String listed = cli.run("ps").ok().out();
             assertTrue(listed.matches("(?s).*\nfar +running .*" + WAITING + ".*"), listed);
-            LocalCluster.await("the node's log says what is missing", LIMIT_MS, () -> nodeLog()
+            LocalCluster.await("the node has logged the missing chunks", LIMIT_MS, () -> nodeLog()
                     .contains("cannot fetch the missing chunks of disk "));
-            assertFalse(reading.isDone(), "the guest was given what is not there");
+            assertFalse(reading.isDone(), "the read completed although its data is unreachable");
             signal("CONT");
             assertTrue(reading.get().ok().out().startsWith(hash), reading.get()::toString);
             awaitReason("");
@@ -180,7 +181,7 @@ class DistantImageTest {
 
     private static void awaitReason(String reason) {
         LocalCluster.await(
-                "its reason is '" + reason + "'",
+                "the reason of VM far is '" + reason + "'",
                 LIMIT_MS,
                 () -> nodes.client(here).get("/vms/far").path("reason").asText().equals(reason));
     }

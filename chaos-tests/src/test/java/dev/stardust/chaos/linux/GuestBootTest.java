@@ -109,7 +109,10 @@ class GuestBootTest {
             try (GuestAgent agent = guest.connect()) {
                 System.out.printf("GuestBootTest: ready %.1f s after QEMU was started%n", guest.ageS());
                 assertEquals("nova\nexit 7", shell(agent, "hostname; exit 7"));
-                assertEquals("old\n", shell(agent, "cat /etc/ssh/ssh_host_rsa_key"), "a VM without an id keeps it");
+                assertEquals(
+                        "old\n",
+                        shell(agent, "cat /etc/ssh/ssh_host_rsa_key"),
+                        "a VM without an id must keep its SSH host key");
                 assertTrue(shell(agent, "ip -4 addr show eth0").contains("10.0.2.15/24"));
                 assertTrue(shell(agent, "ip route").contains("default via 10.0.2.2 dev eth0"));
                 assertEquals("nameserver 10.0.2.3\n", shell(agent, "cat /etc/resolv.conf"));

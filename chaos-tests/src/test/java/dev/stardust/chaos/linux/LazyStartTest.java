@@ -86,7 +86,7 @@ class LazyStartTest {
 
     private void await(String field, String text) {
         LocalCluster.await(
-                "its " + field + " is " + text,
+                "the VM's field " + field + " starts with '" + text + "'",
                 LIMIT_MS,
                 () -> nodes.client(node).get("/vms/lazy").path(field).asText().startsWith(text));
     }
@@ -121,7 +121,7 @@ class LazyStartTest {
                 assertEquals(sum, reading.get().ok().out());
                 assertTrue(run.get().err().contains("is still loading"), run.get()::toString);
             } else {
-                System.out.println("LazyStartTest: no /dev/userfaultfd here, so memory comes whole first");
+                System.out.println("LazyStartTest: without /dev/userfaultfd, all memory is loaded before the start");
                 await("state", "starting");
                 server.letGo();
             }
@@ -162,7 +162,7 @@ class LazyStartTest {
                         "fill_mib=48 ws_mib=48 rate_mibs=50 hb_ms=100")
                 .ok();
         LocalCluster.await(
-                "it works",
+                "the guest has printed a heartbeat",
                 LIMIT_MS,
                 () -> GuestLog.read(pair.first().serialLog("lazy")).last().isPresent());
         form(1);
@@ -175,7 +175,7 @@ class LazyStartTest {
             server.letGo();
             run.get().refused(6, "damaged", "was removed");
             assertEquals("", there("ps", "-q").ok().out());
-            LocalCluster.await("its worker is gone", LIMIT_MS, () -> LocalCluster.workerProcesses(node)
+            LocalCluster.await("the VM's worker has exited", LIMIT_MS, () -> LocalCluster.workerProcesses(node)
                     .isEmpty());
             assertEquals(
                     List.of(), List.of(node.data().resolve("bases").toFile().list()));
@@ -192,7 +192,7 @@ class LazyStartTest {
         int before = GuestLog.read(node.serialLog("lazy")).heartbeats().size();
         there("snapshot", "import", file().toString(), "--name", "rest").ok();
         LocalCluster.await(
-                "it goes on",
+                "the guest has resumed its heartbeats",
                 LIMIT_MS,
                 () -> GuestLog.read(node.serialLog("lazy")).heartbeats().size() > before + 40);
         assertEquals(

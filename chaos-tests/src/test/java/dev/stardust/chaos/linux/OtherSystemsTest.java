@@ -78,7 +78,7 @@ class OtherSystemsTest {
             LocalCluster.killNode(node);
             nodes.start(node);
             LocalCluster.await(
-                    "it is found again",
+                    "the restarted node reports the VM as ready",
                     PortableNodes.LIMIT_MS,
                     () -> nodes.client(node).get("/vms/abroad").path("ready").asBoolean());
             cli.run(JvmOptions.ofNative(), "pack", "abroad", "-o", back, "--disk-only")
@@ -89,7 +89,7 @@ class OtherSystemsTest {
                     .orElseThrow();
             ProcessHandle qemu = worker.children().findAny().orElseThrow();
             worker.destroyForcibly();
-            LocalCluster.await("its QEMU ends too", PortableNodes.LIMIT_MS, () -> HostFacts.HERE
+            LocalCluster.await("the killed worker's QEMU has exited", PortableNodes.LIMIT_MS, () -> HostFacts.HERE
                     .startOf(qemu.pid())
                     .isEmpty());
 

@@ -48,7 +48,7 @@ class PortableBalloonTest {
         pair.shell("inflated", "rm /m/file");
         pair.cli().run("balloon", "inflated", "80MiB").ok();
         LocalCluster.await(
-                "the host has the memory back",
+                "the guest has returned memory to the host",
                 PortableNodes.LIMIT_MS,
                 () -> anonymousKib(process) < full - MIN_FREED_KIB);
 

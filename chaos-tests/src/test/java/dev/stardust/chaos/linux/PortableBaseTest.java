@@ -73,7 +73,7 @@ class PortableBaseTest {
         assertTrue(printed.contains("base warmed saved: 128 MiB"), printed);
         int saved = count("warm");
         Thread.sleep(AGE_MS);
-        assertTrue(count("warm") > saved, "the VM that was saved runs on");
+        assertTrue(count("warm") > saved, "the saved VM must keep running");
         pair.remove("warm");
         List<String> clones = List.of("clone-a", "clone-b");
         for (String clone : clones) {
@@ -82,12 +82,12 @@ class PortableBaseTest {
         for (String clone : clones) {
             pair.awaitReady(clone);
             int began = count(clone);
-            assertTrue(began >= 3, began + " is before the moment of the base");
+            assertTrue(began >= 3, "the counter is " + began + ", lower than when the base was saved");
             assertEquals("written before\n", pair.shell(clone, "cat /root/before; echo " + clone + " >/root/own"));
             long guestS = Long.parseLong(pair.shell(clone, "date +%s").strip());
             long offS = System.currentTimeMillis() / 1000 - guestS;
             assertTrue(Math.abs(offS) <= MAX_CLOCK_OFF_S, clone + "'s clock is " + offS + " s behind");
-            assertTrue(count(clone) > began, clone + " goes on");
+            assertTrue(count(clone) > began, clone + " must keep counting");
         }
         for (String clone : clones) {
             assertEquals(clone + "\n", pair.shell(clone, "sync; cat /root/own"));
@@ -125,7 +125,8 @@ class PortableBaseTest {
             keep("kept", "moment-" + moment);
         }
         Path folder = pair.first().vmFolder("kept");
-        LocalCluster.await("the disk lies on the second base alone", PortableNodes.LIMIT_MS, () -> layers(folder) == 2);
+        LocalCluster.await(
+                "the disk is backed only by the second base", PortableNodes.LIMIT_MS, () -> layers(folder) == 2);
         String sums = "md5sum /root/first /root/second";
         String before = pair.shell("kept", sums + "; sync");
         pair.cli().run("stop", "kept").ok();

@@ -90,7 +90,7 @@ class PortableBundleTest {
 
         here("pack", "shop", "-o", file, "--with-state", "--sign", key).ok();
 
-        assertTrue(here("snapshot", "ls", "-q").ok().out().isEmpty(), "nothing is kept of it");
+        assertTrue(here("snapshot", "ls", "-q").ok().out().isEmpty(), "pack must leave no snapshot behind");
         String shown = here("bundle", "inspect", file).ok().out();
         assertTrue(shown.contains("memory and disks") && shown.contains("ran with    -p " + port), shown);
         assertTrue(here("bundle", "verify", file, "--signers", key + ".pub")
@@ -98,16 +98,16 @@ class PortableBundleTest {
                 .out()
                 .contains("intact, signed by alice"));
         there("run", Files.createLink(folder.resolve("shop.bin"), Path.of(file)).toString())
-                .refused(2, "ends in .smolmachine");
+                .refused(2, "recognizes bundles by the suffix .smolmachine");
         there("run", file, "-v", folder + ":/data").refused(2, "only if it was packed with --disk-only");
         there("run", file, "--trusted-only").refused(REFUSED, "does not trust", "trusted-signers");
         Files.copy(Path.of(key + ".pub"), node.data().resolve("trusted-signers"), StandardCopyOption.REPLACE_EXISTING);
         Cli.Answer run =
                 there("run", file, "--trusted-only", "--name", "branch").ok();
         assertTrue(run.err().contains("signed by alice"), run.toString());
-        assertEquals("", there("port", "branch").ok().out(), "a file opens no port of a host");
+        assertEquals("", there("port", "branch").ok().out(), "a bundle must not publish host ports");
         int on = Integer.parseInt(shellThere("branch", "cat /run/count").strip());
-        assertTrue(on >= counted, on + " is before " + counted);
+        assertTrue(on >= counted, "the counter fell from " + counted + " to " + on);
         assertEquals("goods\nbranch\n", shellThere("branch", "cat /root/state; hostname"));
         String id = "cat /etc/machine-id";
         String once = shellThere("branch", id);
@@ -119,7 +119,7 @@ class PortableBundleTest {
         bytes[bytes.length / 10] ^= 1;
         Files.write(Path.of(file), bytes);
         there("run", file, "--name", "branch").ok();
-        assertNotEquals(once, shellThere("branch", id), "another of the same name");
+        assertNotEquals(once, shellThere("branch", id), "a new VM with the same name must get a new machine id");
         there("rm", "--force", "branch").ok();
         pair.remove("shop");
     }
@@ -239,7 +239,7 @@ class PortableBundleTest {
             run.destroy();
             run.waitFor();
         }
-        assertTrue(Files.notExists(token.getParent()), "nothing of it stays");
+        assertTrue(Files.notExists(token.getParent()), "the ephemeral node's directory must be deleted");
     }
 
     @Test

@@ -79,7 +79,7 @@ class PortableDeployTest {
         assertTrue(rootKib > 11 << 20, () -> "the root has " + rootKib + " KiB");
         deploy(vm("web", "128MiB") + "    diskSize: 11GiB\n")
                 .refused(6, "cannot shrink a disk of VM web from 12288 MiB");
-        assertTrue(Math.abs(began("old") - oldBegan) < 2_000, "the one left out runs on");
+        assertTrue(Math.abs(began("old") - oldBegan) < 2_000, "the VM omitted from the file must keep running");
 
         Answer fresh = deploy(vm("web", "128MiB") + "    diskSize: 12GiB\n", "--prune", "--fresh-disk", "web")
                 .ok();

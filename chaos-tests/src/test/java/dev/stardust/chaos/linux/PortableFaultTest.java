@@ -83,7 +83,7 @@ class PortableFaultTest {
                 .destroyForcibly();
         qemu.onExit().get(SOON_MS, TimeUnit.MILLISECONDS);
         awaitFailed("orphan");
-        assertFalse(pair.vm("orphan").path("reason").asText().isEmpty(), "no reason is told");
+        assertFalse(pair.vm("orphan").path("reason").asText().isEmpty(), "the failed VM has no reason");
         pair.remove("orphan");
     }
 
@@ -95,7 +95,7 @@ class PortableFaultTest {
         pair.shell("survivor", "echo kept >/run/kept");
         long process = pair.guestProcess("survivor").pid();
         LocalCluster.killNode(host);
-        assertTrue(ProcessHandle.of(process).orElseThrow().isAlive(), "the guest ended with its node");
+        assertTrue(ProcessHandle.of(process).orElseThrow().isAlive(), "the guest exited when its node was killed");
         pair.nodes().start(host);
         pair.nodes().awaitState(host, "member", PortableNodes.LIMIT_MS);
         pair.awaitState("survivor", "running");

@@ -107,7 +107,7 @@ class PortableFolderTest {
 
         pair.cli().run("stop", "shared").ok();
         pair.awaitState("shared", "stopped");
-        LocalCluster.await("virtiofsd has ended", PortableNodes.LIMIT_MS, () -> !isServed());
+        LocalCluster.await("virtiofsd has exited", PortableNodes.LIMIT_MS, () -> !isServed());
         Files.writeString(folder.resolve("mine"), "meanwhile");
         pair.cli().run("start", "shared").ok();
         pair.awaitReady("shared");
@@ -125,8 +125,8 @@ class PortableFolderTest {
         assertTrue(run.err().contains("the VM originally ran with -v FOLDER:/data -v FOLDER:/ro:ro;"), run.toString());
         assertEquals("inside\nfile\n", pair.shell("shared", "cat /root/own; ls /data; ls /ro"));
         pair.remove("shared");
-        LocalCluster.await("virtiofsd has ended", PortableNodes.LIMIT_MS, () -> !isServed());
-        assertTrue(Files.exists(folder.resolve("mine")), "the host's folder went with the VM");
+        LocalCluster.await("virtiofsd has exited", PortableNodes.LIMIT_MS, () -> !isServed());
+        assertTrue(Files.exists(folder.resolve("mine")), "the host directory was deleted with the VM");
     }
 
     @Test

@@ -192,8 +192,9 @@ class PortableGuestTest {
                         "--cmdline",
                         "console=ttyS0 quiet")
                 .ok();
-        LocalCluster.await("the flood begins", PortableNodes.LIMIT_MS, () -> pair.log("hostile")
-                .contains("the flood begins"));
+        LocalCluster.await(
+                "the guest has started to flood its agent port", PortableNodes.LIMIT_MS, () -> pair.log("hostile")
+                        .contains("the flood begins"));
         for (int n = 0; n < 5; n++) {
             assertEquals("well " + n + "\n", pair.shell("good", "echo well " + n));
         }

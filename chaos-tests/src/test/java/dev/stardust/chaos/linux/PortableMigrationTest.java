@@ -80,27 +80,33 @@ class PortableMigrationTest {
         awaitPage(port);
         int seen = 0;
         for (int move = 1; move <= MOVES; move++) {
-            LocalCluster.await("the guest works", PortableNodes.LIMIT_MS, () -> check(pair.log("mover")) > 0);
+            LocalCluster.await(
+                    "the guest has printed a checksum", PortableNodes.LIMIT_MS, () -> check(pair.log("mover")) > 0);
             Member to = move % 2 == 0 ? pair.first() : pair.second();
             pair.cli().run("migrate", "mover", "--to", to.name()).ok();
             assertEquals(to.name(), pair.vm("mover").path("host").asText());
             assertEquals("moved " + move + "\n", pair.shell("mover", "echo moved " + move));
             awaitPage(port);
             int moved = check(pair.log("mover"));
-            assertTrue(moved > seen, "after " + seen + " came no more: " + moved);
-            LocalCluster.await("it works on", PortableNodes.LIMIT_MS, () -> check(pair.log("mover")) > moved);
+            assertTrue(moved > seen, "the chain did not grow: it had " + seen + " links and now has " + moved);
+            LocalCluster.await(
+                    "the guest has printed a new checksum",
+                    PortableNodes.LIMIT_MS,
+                    () -> check(pair.log("mover")) > moved);
             seen = moved;
         }
         String[] state = pair.shell("mover", "cat /root/state").strip().split(" ");
-        assertTrue(Integer.parseInt(state[0]) >= seen, state[0] + " on the disk, " + seen + " were told before");
+        assertTrue(
+                Integer.parseInt(state[0]) >= seen,
+                "the disk has link " + state[0] + ", but the guest printed link " + seen);
         System.out.println(
                 "PortableMigrationTest: " + check(pair.log("mover")) + " links of the chain over " + MOVES + " moves");
         pair.remove("mover");
     }
 
     private static void awaitPage(int port) {
-        LocalCluster.await(
-                "the page comes", PortableNodes.LIMIT_MS, () -> Page.get(port).equals("at work\n"));
+        LocalCluster.await("the guest serves its page", PortableNodes.LIMIT_MS, () -> Page.get(port)
+                .equals("at work\n"));
     }
 
     /** Checks every link of the checksum chain, and returns the number of the last. */

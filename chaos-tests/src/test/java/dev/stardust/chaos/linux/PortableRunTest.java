@@ -100,11 +100,14 @@ class PortableRunTest {
                                 SERVE)
                         .ok()
                         .out());
-        LocalCluster.await(
-                "the page comes", PortableNodes.LIMIT_MS, () -> Page.get(port).equals("a page of the guest\n"));
+        LocalCluster.await("the guest serves its page", PortableNodes.LIMIT_MS, () -> Page.get(port)
+                .equals("a page of the guest\n"));
         assertEquals("a page of the guest\n", Page.get("127.0.0.2", everywhere));
         if (PortableNodes.ON_QEMU) { // On KVM a port without an address is published at all of the host's.
-            assertThrows(IllegalStateException.class, () -> Page.get("127.0.0.2", port), "only at 127.0.0.1");
+            assertThrows(
+                    IllegalStateException.class,
+                    () -> Page.get("127.0.0.2", port),
+                    "the port must be published only on 127.0.0.1");
         }
 
         // A copy changes its MAC address under a server that sends nothing by itself.
@@ -130,7 +133,7 @@ class PortableRunTest {
         assertEquals("kept\n", pair.shell("pages", "cat /tmp/file"));
         pair.cli().run("kill", "pages").ok();
         LocalCluster.await(
-                "the sender of the signal is named",
+                "the VM's reason names the sender of the signal",
                 PortableNodes.LIMIT_MS,
                 () -> pair.vm("pages").path("reason").asText().endsWith("@127.0.0.1 sent signal 9"));
         pair.remove("pages");
@@ -209,8 +212,8 @@ class PortableRunTest {
                                 "trap 'exit 3' USR1; echo up; while :; do /bin/busybox sleep 1; done")
                         .ok()
                         .out());
-        LocalCluster.await(
-                "it works", PortableNodes.LIMIT_MS, () -> pair.log("passing").contains("up"));
+        LocalCluster.await("the guest has printed 'up'", PortableNodes.LIMIT_MS, () -> pair.log("passing")
+                .contains("up"));
         // Unlike in Docker, exec inherits only the environment: scripts rely on root and its home directory.
         String identity = "id -un; pwd; echo $A";
         assertEquals(
@@ -235,7 +238,7 @@ class PortableRunTest {
         Set<String> ids = new HashSet<>();
         // Only a VM that used a cached boot triggers a spare guest, and this may be the image's first boot.
         for (int run = 0; run < 2 || spares(vms, Files::isDirectory).isEmpty(); run++) {
-            assertTrue(run < 10, "no guest waits");
+            assertTrue(run < 10, "no spare guest was started");
             assertTrue(ids.add(pair.runOnQemu("--rm", here, "busybox", "sh", "-c", "touch /used; cat /etc/machine-id")
                     .ok()
                     .out()));

@@ -76,17 +76,20 @@ class PortableSnapshotTest {
 
         assertEquals("shop was restored to shop-1; its previous state is saved as shop-2\n", said);
         assertEquals("good\nearly\nshop\n", pair.shell("shop", "cat /root/state /run/memory; hostname"));
-        assertTrue(count("shop") >= counted, "it counts on from where it was");
+        assertTrue(count("shop") >= counted, "the counter must resume from its saved value");
         assertEquals("restored\n", pair.shell("shop", "until grep . /run/hook 2>/dev/null; do sleep 0.1; done"));
         pair.cli().run("snapshot", "restore", "shop", "shop-2").ok();
-        assertEquals("bad\nlate\n", pair.shell("shop", "cat /root/state /run/memory"), "what it was in between");
+        assertEquals(
+                "bad\nlate\n",
+                pair.shell("shop", "cat /root/state /run/memory"),
+                "the safety snapshot must hold the state before the restore");
 
         String tree = pair.cli().run("snapshot", "ls").ok().out();
         assertTrue(tree.contains("\n|- shop-2 ") && tree.contains("\n`- shop-3 "), tree);
 
         pair.cli().run("reset", "--forget", "shop").ok();
         pair.awaitReady("shop");
-        assertEquals("", pair.shell("shop", "ls /root"), "as it was made");
+        assertEquals("", pair.shell("shop", "ls /root"), "a reset must restore the initial disk");
 
         // Each snapshot is complete without the others.
         pair.cli().run("snapshot", "rm", "shop-2", "shop-3").ok();
@@ -108,7 +111,8 @@ class PortableSnapshotTest {
 
         pair.cli().run("start", "moved").ok();
         pair.awaitReady("moved");
-        assertEquals("new\n", pair.shell("moved", "cat /root/new; [ ! -e /run/memory ]"), "it booted from its disk");
+        assertEquals(
+                "new\n", pair.shell("moved", "cat /root/new; [ ! -e /run/memory ]"), "the VM must boot from its disk");
 
         // A snapshot of a stopped VM contains only its disk.
         pair.cli().run("run", "--name", "other", "--from", "moved-2").ok();
@@ -157,12 +161,12 @@ class PortableSnapshotTest {
             pair.awaitReady(copy);
             List<String> told = pair.shell(copy, asked).lines().toList();
             assertEquals("of all", told.get(0));
-            assertEquals(copy, told.get(1), "its name");
-            assertTrue(seen.add(told.get(2)), "its machine id");
-            assertTrue(seen.add(told.get(3)), "its random numbers");
-            assertTrue(seen.add(told.get(4)), "its SSH host key");
-            assertTrue(seen.add(told.get(5)), "its MAC address");
-            assertTrue(count(copy) >= counted, "its programs go on");
+            assertEquals(copy, told.get(1), "a clone must have its own hostname");
+            assertTrue(seen.add(told.get(2)), "a clone must have its own machine id");
+            assertTrue(seen.add(told.get(3)), "a clone must have its own random numbers");
+            assertTrue(seen.add(told.get(4)), "a clone must have its own SSH host key");
+            assertTrue(seen.add(told.get(5)), "a clone must have its own MAC address");
+            assertTrue(count(copy) >= counted, "a clone's programs must resume");
             pair.shell(copy, "echo own >/root/shared");
         }
         assertEquals("of all\n", pair.shell("first", "cat /root/shared"));
@@ -180,7 +184,7 @@ class PortableSnapshotTest {
         pair.cli().run("clone", "disks", "--name", "booted").ok();
         List<String> booted = pair.shell("booted", asked).lines().toList();
         assertEquals("not synced", booted.get(0));
-        booted.forEach(line -> assertTrue(seen.add(line), "a copy that boots shares " + line));
+        booted.forEach(line -> assertTrue(seen.add(line), "a booted clone shares this with another VM: " + line));
     }
 
     /** On QEMU's user network, published ports lead to that address only. */
@@ -275,7 +279,7 @@ class PortableSnapshotTest {
                 List.of("C /root/changed  4 B -> 4 B", "D /root/gone  4 B", "A /root/new/"),
                 diff.lines().skip(1).toList(),
                 diff);
-        LocalCluster.await("a later one has taken the first one's place", PortableNodes.LIMIT_MS, () -> {
+        LocalCluster.await("a newer scheduled snapshot has replaced the first", PortableNodes.LIMIT_MS, () -> {
             JsonNode all = pair.nodes().client(pair.first()).get("/snapshots");
             return all.findValuesAsText("name").toString().matches("\\[mine, timed-(?!1])[0-9]+]")
                     && all.findValuesAsText("memoryMib").equals(List.of("0", "0"));
@@ -298,7 +302,7 @@ class PortableSnapshotTest {
                 "cd /run; until [ $(grep -A2 copy drawn | wc -l) = 3 ]; do sleep 0.1; done; grep -n -A2 copy drawn";
         List<String> one = pair.shell("dice-clone-1", read).lines().toList();
         List<String> two = pair.shell("dice-clone-2", read).lines().toList();
-        assertEquals(one.get(0), two.get(0), "neither has drawn before its hook");
+        assertEquals(one.get(0), two.get(0), "no clone may read a random number before its hook runs");
         assertNotEquals(one.get(2), two.get(2));
         pair.shell("dice", "! grep copy /run/drawn && ! grep 'tracing stop' /proc/[0-9]*/status");
     }
@@ -321,7 +325,7 @@ class PortableSnapshotTest {
                 "early\n", pair.shell("mind", "cat /run/memory; mount -o remount,rw /; echo new >/root/new; sync"));
 
         String said = cli.run("snapshot", "restore", "mind", "mind-1").ok().out();
-        assertTrue(said.matches("mind boots from its disks, .* have changed since.* kept as mind-2\n"), said);
+        assertTrue(said.matches("mind boots from its disks, .* have changed since.* saved as mind-2\n"), said);
         assertEquals("new\n", pair.shell("mind", "cat /root/new; [ ! -e /run/memory ]"));
     }
 
@@ -359,7 +363,9 @@ class PortableSnapshotTest {
         pair.cli()
                 .run("snapshot", "create", "one", "--name", "root", "--type", "full")
                 .ok();
-        assertTrue(pair.cli().run("snapshot", "ls").ok().out().contains("\nroot "), "it begins a tree");
+        assertTrue(
+                pair.cli().run("snapshot", "ls").ok().out().contains("\nroot "),
+                "a full snapshot must start a new tree");
         String said = pair.cli()
                 .run("snapshot", "restore", "--forget", "one", "part")
                 .ok()

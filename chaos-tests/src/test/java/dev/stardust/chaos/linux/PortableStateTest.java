@@ -122,7 +122,7 @@ class PortableStateTest {
             pair.shell("quick", "until [ $(df -m / | awk 'END {print $2}') -gt 9000 ]; do sleep 0.2; done");
             String newestFirst = pair.shell("quick", "cat /proc/modules");
             assertTrue(newestFirst.indexOf("virtio_rng ") < newestFirst.indexOf("overlay "), newestFirst);
-            assertTrue(boots.add(pair.shell("quick", "dmesg | grep 'Run /init'")), "it has booted itself");
+            assertTrue(boots.add(pair.shell("quick", "dmesg | grep 'Run /init'")), "the VM must not use a cached boot");
             pair.remove("quick");
         }
     }
@@ -189,7 +189,7 @@ class PortableStateTest {
         Files.delete(one);
         pair.cli().run(JvmOptions.ofNative(), "run", bundle, "--name", "packed").ok();
         pair.awaitState("packed", "ended");
-        assertTrue(pair.log("packed").contains("the first module"), "a bundle brings its kernel and modules");
+        assertTrue(pair.log("packed").contains("the first module"), "a bundle must include its kernel and modules");
         pair.remove("packed");
     }
 }

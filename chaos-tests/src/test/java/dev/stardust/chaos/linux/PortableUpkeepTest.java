@@ -75,16 +75,17 @@ class PortableUpkeepTest {
         awaitHealthy();
         assertTrue(operator.out("events web").contains("its health check failed"));
         operator.type("exec web reboot");
-        LocalCluster.await("it has booted again", Operator.LIMIT_MS, () -> operator.get("/events?name=web")
-                .toString()
-                .contains("the guest is rebooting"));
+        LocalCluster.await(
+                "the guest's reboot is in the events",
+                Operator.LIMIT_MS,
+                () -> operator.get("/events?name=web").toString().contains("the guest is rebooting"));
         awaitHealthy();
         assertEquals("x\nx\nx\n 1", operator.shell("web", "cat /lives") + " " + operator.of("web", "restarts"));
         operator.out("rm --force web");
     }
 
     private static void awaitHealthy() {
-        LocalCluster.await("it is healthy", Operator.LIMIT_MS, () -> operator.of("web", "health")
+        LocalCluster.await("VM web is healthy", Operator.LIMIT_MS, () -> operator.of("web", "health")
                 .equals("healthy"));
     }
 
@@ -102,12 +103,12 @@ class PortableUpkeepTest {
                 .ok();
         Member doomed = nodes.member("node-3");
         operator.awaitGuarded("db");
-        LocalCluster.await("it is born", Operator.LIMIT_MS, () -> operator.of("pet", "ready")
+        LocalCluster.await("VM pet is ready", Operator.LIMIT_MS, () -> operator.of("pet", "ready")
                 .equals("true"));
         operator.shell("pet", "until test -s /data/lives; do sleep 0.1; done; echo kept >/data/lives");
         operator.out("snapshot create pet");
         operator.awaitGuarded("pet");
-        LocalCluster.await("it has counted", Operator.LIMIT_MS, () -> flushed(doomed) >= 30);
+        LocalCluster.await("VM db has flushed 30 numbers", Operator.LIMIT_MS, () -> flushed(doomed) >= 30);
 
         LocalCluster.killHost(doomed);
         long told = flushed(doomed);
@@ -116,16 +117,18 @@ class PortableUpkeepTest {
             operator.await("/vms/" + vm, "ready", "true");
         }
         Member heir = nodes.member(operator.of("db", "host"));
-        LocalCluster.await("it counts on", Operator.LIMIT_MS, () -> flushed(heir) > 0);
+        LocalCluster.await("VM db flushes numbers on its new host", Operator.LIMIT_MS, () -> flushed(heir) > 0);
         long first = Long.parseLong(numbers(heir).get(0));
-        assertTrue(first == told + 1 || first == told + 2, () -> "after " + told + " came " + first);
+        assertTrue(
+                first == told + 1 || first == told + 2,
+                () -> "the last flushed number was " + told + ", but the VM resumed at " + first);
         assertEquals("0\n", operator.shell("db", "awk '$1 != NR {wrong++} END {print wrong + 0}' /data/n"));
         assertEquals("kept\n", operator.shell("pet", "head -1 /data/lives"));
         assertTrue(operator.out("volume ls").matches("(?s).*\nrows .* replicated +degraded\n.*"));
         assertTrue(operator.out("explain pet").contains("from snapshot pet-1, which loses up to"));
 
         nodes.start(doomed);
-        LocalCluster.await("what it had is kept and gone", Operator.LIMIT_MS, () -> Stream.of("rows", "own")
+        LocalCluster.await("node-3 has deleted its stale volumes", Operator.LIMIT_MS, () -> Stream.of("rows", "own")
                 .noneMatch(
                         volume -> Files.exists(doomed.data().resolve("volumes").resolve(volume))));
         assertTrue(operator.out("snapshot ls db").contains("left behind on node-3"));
@@ -175,7 +178,7 @@ class PortableUpkeepTest {
     }
 
     private static void awaitGone(Member host) {
-        LocalCluster.await(host.name() + " has nothing of it", Operator.LIMIT_MS, () -> Stream.of(
+        LocalCluster.await(host.name() + " has deleted the VM's files and volumes", Operator.LIMIT_MS, () -> Stream.of(
                         "volumes/log", "volumes/bulk", "vms/cargo")
                 .noneMatch(path -> Files.exists(host.data().resolve(path))));
     }

@@ -107,7 +107,7 @@ class SystemsTest {
 
     /** An emulated dracut may take longer than exec waits. */
     private static void awaitAgent() {
-        LocalCluster.await("its agent answers", 4 * PortableNodes.LIMIT_MS, () -> pair.vm("system")
+        LocalCluster.await("the guest agent responds", 4 * PortableNodes.LIMIT_MS, () -> pair.vm("system")
                 .path("ready")
                 .asBoolean());
     }
