@@ -60,7 +60,7 @@ class BadInputTest {
         Path vms = node.data().resolve("vms");
         if (Files.exists(vms)) {
             try (var left = Files.list(vms)) {
-                assertEquals(List.of(), left.toList(), "folders of VMs");
+                assertEquals(List.of(), left.toList(), "VM directories");
             }
         }
     }

@@ -72,9 +72,9 @@ public final class Cli {
         public Answer refused(int wanted, String... words) {
             assertEquals(wanted, code, this::toString);
             assertTrue(err.startsWith("stardust: "), this::toString);
-            assertTrue(!err.contains("\tat "), () -> "a stack trace is no message for users: " + this);
+            assertTrue(!err.contains("\tat "), () -> "stderr contains a stack trace: " + this);
             for (String word : words) {
-                assertTrue(err.contains(word), () -> "stderr does not say '" + word + "': " + this);
+                assertTrue(err.contains(word), () -> "stderr does not contain '" + word + "': " + this);
             }
             return this;
         }
@@ -84,7 +84,7 @@ public final class Cli {
             try {
                 return new ObjectMapper().readTree(ok().out());
             } catch (IOException e) {
-                throw new AssertionError("no JSON: " + this, e);
+                throw new AssertionError("the output is not JSON: " + this, e);
             }
         }
     }
@@ -166,7 +166,7 @@ public final class Cli {
                     .start();
             if (!process.waitFor(timeoutS, TimeUnit.SECONDS)) {
                 process.destroyForcibly();
-                throw new AssertionError(command.subList(command.size() - 3, command.size()) + " did not end within "
+                throw new AssertionError(command.subList(command.size() - 3, command.size()) + " did not exit within "
                         + timeoutS + " s; so far: " + Files.readString(out) + Files.readString(err));
             }
             return new Answer(process.exitValue(), text(out), text(err));

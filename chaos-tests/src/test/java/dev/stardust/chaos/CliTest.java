@@ -70,7 +70,7 @@ class CliTest {
         nodes.awaitState(node, "standby", TIMEOUT_MS);
         cli.run("ps").refused(REFUSED, "in no cluster", "stardust cluster init");
         String made = cli.run("cluster", "init").ok().out();
-        assertTrue(made.matches("(?s)cluster [0-9a-f-]{36} made.*stardust cluster join.*"), made);
+        assertTrue(made.matches("(?s)cluster [0-9a-f-]{36} created.*stardust cluster join.*"), made);
         cli.run("cluster", "init").refused(CONFLICT, "belongs to cluster");
         nodes.awaitState(node, "member", TIMEOUT_MS);
     }
@@ -114,7 +114,7 @@ class CliTest {
         cli.run("image", "import", image.toString()).refused(CONFLICT, "tiny", "--name");
         JsonNode again = cli.run("image", "import", "--name", "again", "-o", "json", image.toString())
                 .json();
-        assertEquals(0, again.path("newChunks").asInt(), "every chunk was there already");
+        assertEquals(0, again.path("newChunks").asInt(), "all chunks were already stored");
         assertEquals("again\ntiny\n", cli.run("image", "ls", "-q").ok().out());
         Path tree = Files.createDirectory(folder.resolve("tree"));
         Files.writeString(tree.resolve("hello"), "hello");
@@ -165,8 +165,8 @@ class CliTest {
         Files.writeString(file, Files.readString(file).replace("64MiB", "80MiB"));
         assertTrue(cli.run("deploy", file.toString()).ok().err().contains("restarting web-1 (changed: memory)"));
         LocalCluster.await(
-                "the changed guest runs", TIMEOUT_MS, () -> log("web-1").contains("memory=80MiB"));
-        assertEquals("running", state("web-1"), "it is not taken for the one before");
+                "web-1 has booted with 80 MiB", TIMEOUT_MS, () -> log("web-1").contains("memory=80MiB"));
+        assertEquals("running", state("web-1"), "the restarted VM must not show the state of its predecessor");
         Path other = folder.resolve("other.yaml");
         Files.writeString(other, Files.readString(file).replace("name: two", "name: other"));
         cli.run("deploy", other.toString()).refused(CONFLICT, "web-1", "in deployment two", "stardust rm");
@@ -186,7 +186,8 @@ class CliTest {
         assertTrue(inspected.matches("(?s).*args +hb_ms=250 disk_kibs=64\n.*"), inspected);
         JsonNode json = cli.run("inspect", "solo", "-o", "json").json();
         assertEquals("running", json.path("state").asText());
-        LocalCluster.await("it is ready", TIMEOUT_MS, () -> log("solo").contains("\nready\n"));
+        LocalCluster.await("the guest of solo has printed 'ready'", TIMEOUT_MS, () -> log("solo")
+                .contains("\nready\n"));
         assertTrue(log("solo").startsWith("stardust test guest: memory=32MiB"), () -> log("solo"));
         Answer tail = cli.run("logs", "-n", "1", "solo").ok();
         assertEquals(1, tail.out().lines().count(), tail::toString);
@@ -216,7 +217,7 @@ class CliTest {
     void guestThatExitsIsShownAsEnded() throws IOException, InterruptedException {
         cli.run("run", "--name", "brief", "--memory", "32MiB", "--args", "run_s=1")
                 .ok();
-        LocalCluster.await("it has ended", TIMEOUT_MS, () -> nodes.client(node)
+        LocalCluster.await("VM brief is in state ended", TIMEOUT_MS, () -> nodes.client(node)
                 .get("/vms/brief")
                 .path("state")
                 .asText()
@@ -262,11 +263,11 @@ class CliTest {
     void vmsSurviveAGracefulNodeShutdown() throws IOException, InterruptedException {
         cli.run("run", "--name", "lasting", "--memory", "32MiB").ok();
         started.destroy();
-        assertTrue(started.waitFor(TIMEOUT_MS, TimeUnit.MILLISECONDS), "node start ends on SIGTERM");
-        LocalCluster.await("the node's process is gone", TIMEOUT_MS, () -> LocalCluster.nodeProcesses(node)
+        assertTrue(started.waitFor(TIMEOUT_MS, TimeUnit.MILLISECONDS), "'node start' must exit on SIGTERM");
+        LocalCluster.await("the node process has exited", TIMEOUT_MS, () -> LocalCluster.nodeProcesses(node)
                 .isEmpty());
         assertEquals(1, LocalCluster.workerProcesses(node).size());
-        assertFalse(Files.exists(node.data().resolve("run").resolve("aeron")), "the driver's folder is left behind");
+        assertFalse(Files.exists(node.data().resolve("run").resolve("aeron")), "the Aeron directory is left behind");
     }
 
     @Test
@@ -275,7 +276,7 @@ class CliTest {
         startNode();
         nodes.awaitState(node, "member", TIMEOUT_MS);
         started.toHandle().destroyForcibly();
-        LocalCluster.await("the node's process is gone", TIMEOUT_MS, () -> LocalCluster.nodeProcesses(node)
+        LocalCluster.await("the node process has exited", TIMEOUT_MS, () -> LocalCluster.nodeProcesses(node)
                 .isEmpty());
         assertEquals(1, LocalCluster.workerProcesses(node).size());
     }

@@ -106,7 +106,7 @@ class DemoTest {
     @Order(1)
     void demoSucceedsAndAllChecksPass() throws IOException {
         assertEquals(0, demo.code(), demo::toString);
-        assertEquals("", demo.err(), "nothing to complain about");
+        assertEquals("", demo.err(), "the demo must print no errors");
         assertEquals(
                 CLAIMS + CLAIMS_OF_LINUX,
                 demo.out().lines().filter(l -> l.startsWith("ok ")).count(),
@@ -128,7 +128,7 @@ class DemoTest {
         Process second = LookAlikeWorker.startNode(from.data());
         try {
             LocalCluster.await(
-                    "it is there",
+                    "the second node process is running",
                     TIMEOUT_MS,
                     () -> LocalCluster.nodeProcesses(from).size() == 2);
             assertFails(Set.of(NODE_PROCESSES));
@@ -210,7 +210,7 @@ class DemoTest {
         }
         long beat = GuestLog.read(from.serialLog(vm)).last().orElseThrow().n();
         LocalCluster.await(
-                "it goes on",
+                "the guest sends heartbeats again",
                 TIMEOUT_MS,
                 () -> GuestLog.read(from.serialLog(vm)).last().orElseThrow().n() > beat);
     }
@@ -305,7 +305,7 @@ class DemoTest {
         String vm = vmOn(from);
         int pid = LocalCluster.workerProcesses(from).get(0).pid();
         assertTrue(GuestMemory.spoil(pid, 128 * MIB, 8 * MIB, 128 * MIB) >= 1, "the guest's RAM was found");
-        LocalCluster.await(vm + " complains", TIMEOUT_MS, () -> !GuestLog.read(from.serialLog(vm))
+        LocalCluster.await(vm + " reports an error", TIMEOUT_MS, () -> !GuestLog.read(from.serialLog(vm))
                 .complaints()
                 .isEmpty());
         assertFails(Set.of(CHECKS));
@@ -323,7 +323,8 @@ class DemoTest {
             file.seek(file.length() - noise.length);
             file.write(noise);
         }
-        LocalCluster.await("it complains", TIMEOUT_MS, () -> GuestLog.read(restarted.serialLog(expected.migrated()))
+        LocalCluster.await("the migrated guest reports an error", TIMEOUT_MS, () -> GuestLog.read(
+                        restarted.serialLog(expected.migrated()))
                 .last()
                 .map(h -> h.errors() > 0)
                 .orElse(false));
@@ -336,7 +337,7 @@ class DemoTest {
     void killedWorkerFailsAllAffectedChecks() {
         LocalCluster.workerProcesses(restarted)
                 .forEach(w -> ProcessHandle.of(w.pid()).ifPresent(ProcessHandle::destroyForcibly));
-        LocalCluster.await("it is gone", TIMEOUT_MS, () -> LocalCluster.workerProcesses(restarted)
+        LocalCluster.await("the killed workers have exited", TIMEOUT_MS, () -> LocalCluster.workerProcesses(restarted)
                 .isEmpty());
         assertFails(Set.of(RUNS_ONCE, HEARTBEATS, CHECKS, DISK_KEPT, TAKEN_UP));
     }
@@ -365,10 +366,10 @@ class DemoTest {
                             == 3);
             // SIGTERM runs the same hook as Ctrl-C; a process that a shell started in the background ignores SIGINT.
             signal("-TERM", (int) running.pid());
-            assertTrue(running.waitFor(TIMEOUT_MS, TimeUnit.MILLISECONDS), "it ends");
+            assertTrue(running.waitFor(TIMEOUT_MS, TimeUnit.MILLISECONDS), "the demo must exit on SIGTERM");
             assertEquals(List.of(), ProcessTable.of("dev.stardust.ops.node.NodeMain", gone));
             assertEquals(List.of(), ProcessTable.of("dev.stardust.ops.node.WorkerMain", gone));
-            assertFalse(Files.exists(gone), "its folder is left");
+            assertFalse(Files.exists(gone), "the demo's directory is left behind");
         } finally {
             running.destroyForcibly();
             ProcessTable.of("dev.stardust.ops.node.NodeMain", gone)
@@ -377,7 +378,7 @@ class DemoTest {
     }
 
     private static void assertFails(Set<String> claims) {
-        assertNotNull(expected, "the demo has not come to its end");
+        assertNotNull(expected, "the demo did not finish");
         assertEquals(new TreeSet<>(claims), failed(new Checker(expected, cluster.client(restarted))));
     }
 

@@ -123,7 +123,7 @@ class DevicesTest {
 
     private static void awaitBeats(Member host) {
         long before = beats(host);
-        LocalCluster.await("the guest works on " + host.name(), TIMEOUT_MS, () -> beats(host) > before + 3);
+        LocalCluster.await("the guest sends heartbeats on " + host.name(), TIMEOUT_MS, () -> beats(host) > before + 3);
     }
 
     private static long beats(Member host) {
@@ -201,7 +201,7 @@ class DevicesTest {
     @Order(7)
     void migrationMovesDevicesAndNetwork() throws IOException, InterruptedException {
         String addresses = addresses(member(0));
-        LocalCluster.await("the VM is known again", TIMEOUT_MS, () -> nodes.client(member(0))
+        LocalCluster.await("the restarted node reports the VM as running", TIMEOUT_MS, () -> nodes.client(member(0))
                 .get("/vms/" + VM)
                 .path("state")
                 .asText()
@@ -210,7 +210,7 @@ class DevicesTest {
         awaitBeats(member(1));
         assertEquals(1, networks(second));
         assertEquals(addresses, addresses(member(1)));
-        LocalCluster.await("nothing is left of it on node-1", TIMEOUT_MS, () -> networks(first) == 0);
+        LocalCluster.await("the VM's network is removed from node-1", TIMEOUT_MS, () -> networks(first) == 0);
     }
 
     /** Returns the MAC and IP address that the node has recorded. */

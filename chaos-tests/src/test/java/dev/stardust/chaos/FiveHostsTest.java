@@ -182,7 +182,7 @@ class FiveHostsTest {
                 3, planned.out().lines().filter(line -> line.contains(" new ")).count(), planned::toString);
         assertEquals("by-id\nby-name\n", at(2).run("ps", "-q").ok().out());
         at(2).run("deploy", "--detach", file.toString()).ok();
-        LocalCluster.await("all run", TIMEOUT_MS, () -> {
+        LocalCluster.await("all five VMs are running", TIMEOUT_MS, () -> {
             int running = 0;
             for (JsonNode vm : nodes.client(nodes.member("h1")).get("/vms")) {
                 running += vm.path("state").asText().equals("running") ? 1 : 0;
@@ -215,7 +215,7 @@ class FiveHostsTest {
         Member fourth = nodes.member("h4");
         LocalCluster.nodeProcesses(fourth)
                 .forEach(p -> ProcessHandle.of(p.pid()).ifPresent(ProcessHandle::destroy));
-        LocalCluster.await("it is gone", TIMEOUT_MS, () -> LocalCluster.nodeProcesses(fourth)
+        LocalCluster.await("the node process of h4 has exited", TIMEOUT_MS, () -> LocalCluster.nodeProcesses(fourth)
                 .isEmpty());
         assertEquals("stopped", host("h4").path("state").asText());
         String ps = at(1).run("ps").ok().out();
@@ -226,13 +226,13 @@ class FiveHostsTest {
         nodes.start(fourth);
         nodes.awaitState(fourth, "member", TIMEOUT_MS);
         assertEquals("alive", host("h4").path("state").asText());
-        LocalCluster.await("its VM is known again", TIMEOUT_MS, () -> nodes.client(fourth)
+        LocalCluster.await("h4 reports VM by-id as running", TIMEOUT_MS, () -> nodes.client(fourth)
                 .get("/vms/by-id")
                 .path("state")
                 .asText()
                 .equals("running"));
         LocalCluster.killNode(fourth);
-        LocalCluster.await("its lease has ended", TIMEOUT_MS, () -> {
+        LocalCluster.await("h4 is shown as dead", TIMEOUT_MS, () -> {
             try {
                 return host("h4").path("state").asText().equals("dead");
             } catch (IOException | InterruptedException e) {

@@ -71,7 +71,7 @@ class GuestCommandsTest {
         Files.deleteIfExists(socket); // QEMU has created its own socket at that path.
         startAgent(program, socket);
         LocalCluster.await(
-                "it is ready",
+                "VM web is ready",
                 TIMEOUT_MS,
                 () -> nodes.client(asked).get("/vms/web").path("ready").asBoolean());
     }
@@ -131,7 +131,7 @@ class GuestCommandsTest {
                 pty.expect("k", LIMIT);
             }
             long echoMs = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - began) / 20;
-            assertTrue(echoMs < 200, echoMs + " ms a key");
+            assertTrue(echoMs < 200, echoMs + " ms per key");
             Thread.sleep(500); // A pause in typing must not close the session.
             pty.send("j");
             pty.expect("j", LIMIT);
@@ -168,7 +168,8 @@ class GuestCommandsTest {
                         "trap 'echo caught; exit 3' INT; echo up; while :; do sleep 0.1; done"),
                 Path.of("/dev/null"),
                 output);
-        LocalCluster.await("it runs", TIMEOUT_MS, () -> read(output).contains("up"));
+        LocalCluster.await(
+                "the command has printed 'up'", TIMEOUT_MS, () -> read(output).contains("up"));
         External.run(10, List.of("kill", "-INT", Long.toString(trap.pid())));
         assertTrue(trap.waitFor(TIMEOUT_MS, TimeUnit.MILLISECONDS));
         assertEquals(3, trap.exitValue());
@@ -184,7 +185,8 @@ class GuestCommandsTest {
         Path output = folder.resolve("deaf");
         String deaf = "trap '' TERM; echo up; while :; do sleep 1; done";
         Process exec = start(List.of("exec", "-it", "web", "sh", "-c", deaf), Path.of("/dev/null"), output);
-        LocalCluster.await("it runs", TIMEOUT_MS, () -> read(output).contains("up"));
+        LocalCluster.await(
+                "the command has printed 'up'", TIMEOUT_MS, () -> read(output).contains("up"));
         exec.destroy();
         assertTrue(exec.waitFor(TIMEOUT_MS, TimeUnit.MILLISECONDS));
         assertEquals(143, exec.exitValue());
@@ -234,7 +236,7 @@ class GuestCommandsTest {
                         .ok()
                         .out());
         cli.run("cp", "web:/no/such", back.toString()).refused(6, "/no/such");
-        assertEquals(-1, Files.mismatch(source, back), "a copy that failed changes nothing");
+        assertEquals(-1, Files.mismatch(source, back), "a failed copy must not change the target");
 
         Path tree = Files.createDirectories(folder.resolve("tree/sub"));
         Files.writeString(tree.resolve("file"), "in a tree");

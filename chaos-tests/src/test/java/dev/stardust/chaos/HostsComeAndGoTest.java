@@ -73,11 +73,13 @@ class HostsComeAndGoTest {
 
             LocalCluster.killHost(first);
             LocalCluster.await(
-                    "it is dead",
+                    "node-1 is no longer counted as alive",
                     LIMIT_MS,
                     () -> nodes.client(last).get("/cluster").path("alive").asInt() == 3);
             LocalCluster.await(
-                    "the others have counted what it shared with them", LIMIT_MS, () -> singleCopies(last) > 0);
+                    "chunks that lost a copy on node-1 are counted as single copies",
+                    LIMIT_MS,
+                    () -> singleCopies(last) > 0);
             cli.run("node", "rm", "node-1").refused(4, "VM idle", "--force");
             assertEquals(
                     "node-1\nlost: VM idle\n",
@@ -90,10 +92,12 @@ class HostsComeAndGoTest {
             for (Member leaving : List.of(second, third)) {
                 cli.run("drain", leaving.name(), "--watch").ok();
                 Cli.of(nodes, leaving).run("node", "leave").ok();
-                LocalCluster.await("its node ends", LIMIT_MS, () -> LocalCluster.nodeProcesses(leaving)
-                        .isEmpty());
+                LocalCluster.await(
+                        "the node of " + leaving.name() + " has exited",
+                        LIMIT_MS,
+                        () -> LocalCluster.nodeProcesses(leaving).isEmpty());
             }
-            LocalCluster.await("the former listener leads", LIMIT_MS, () -> nodes.client(last)
+            LocalCluster.await("node-4, the former listener, is the leader", LIMIT_MS, () -> nodes.client(last)
                     .get("/cluster")
                     .path("leader")
                     .asText()
@@ -102,7 +106,7 @@ class HostsComeAndGoTest {
             cli.run("run", "--name", "new", "--memory", "32MiB", "--image", "unread", "--args", GUEST)
                     .ok();
             assertEquals("node-4\n", cli.run("node", "ls", "-q").ok().out());
-            LocalCluster.await("it has read its disk", LIMIT_MS, () -> GuestLog.read(last.serialLog("new"))
+            LocalCluster.await("the new guest has read its disk", LIMIT_MS, () -> GuestLog.read(last.serialLog("new"))
                     .diskSha256()
                     .isPresent());
             assertEquals(
@@ -174,7 +178,7 @@ class HostsComeAndGoTest {
 
     private void awaitCopies(Member asked) {
         LocalCluster.await(
-                "copies are in place",
+                "all chunks are replicated",
                 LIMIT_MS,
                 () -> nodes.client(asked).get("/cluster").required("copying").isEmpty());
     }

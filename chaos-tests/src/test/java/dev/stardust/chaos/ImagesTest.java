@@ -87,7 +87,9 @@ class ImagesTest {
         assertEquals(newest.version(), kernel.path("version").asText());
         assertTrue(kernel.path("default").asBoolean(), kernel::toString);
         assertTrue(kernel.path("modulesBytes").asLong() > 10 << 20, kernel::toString);
-        assertTrue(kernel.path("sizeBytes").asLong() > 20 << 20, () -> "a packed kernel is not so large: " + kernel);
+        assertTrue(
+                kernel.path("sizeBytes").asLong() > 20 << 20,
+                () -> "the kernel is too small to be decompressed: " + kernel);
         String table = cli.run("kernel", "ls").ok().out();
         assertTrue(
                 table.matches("(?s)NAME +VERSION +MODULES +ORIGIN +SHA256 +DEFAULT\ndebian-cloud +6\\S+ +\\S+ MiB"
@@ -153,14 +155,14 @@ class ImagesTest {
         assertEquals(
                 kernel.path("sha256").asText(),
                 boot.path("own").path("image").path("sha256").asText(),
-                "it is the same kernel, unpacked in the same way");
+                "both imports must decompress to the same kernel");
         String table = cli.run("image", "ls").ok().out();
         assertTrue(table.contains(start), table);
         String inspected = cli.run("image", "inspect", "cloud").ok().out();
         assertTrue(inspected.contains("root        PARTUUID=" + GptDisk.PARTITION + " (ext4)\n"), inspected);
         cli.run("image", "import", "--no-boot", "--name", "plain", raw.toString())
                 .ok();
-        assertTrue(boot("plain").isMissingNode(), () -> "--no-boot is a disk and no more");
+        assertTrue(boot("plain").isMissingNode(), () -> "--no-boot must import a data disk");
     }
 
     @Test
@@ -174,7 +176,7 @@ class ImagesTest {
         Answer asked = cli.run("image", "import", "--boot", "--name", "asked", raw.toString())
                 .ok();
         assertTrue(
-                asked.out().contains("boots with default, agent") && asked.out().contains("debian-cloud now"),
+                asked.out().contains("boots with default, agent") && asked.out().contains("currently debian-cloud"),
                 asked::toString);
         cli.run("image", "import", "--name", "chosen", "--kernel", "debian-cloud", "--init", "/bin/sh", raw.toString())
                 .ok();
@@ -189,7 +191,9 @@ class ImagesTest {
         }
         cli.run("image", "import", "--name", "x", "--boot", empty.toString()).refused(REFUSED, "--root", "--no-boot");
         List<String> names = cli.run("image", "ls", "-q").ok().out().lines().toList();
-        assertTrue(!names.contains("x") && names.contains("chosen"), () -> "what was refused is not there: " + names);
+        assertTrue(
+                !names.contains("x") && names.contains("chosen"),
+                () -> "only the successful imports must be listed: " + names);
     }
 
     @Test
@@ -240,7 +244,7 @@ class ImagesTest {
         assertEquals("bare\n", cli.run("kernel", "rm", "--force", "bare").ok().out());
         JsonNode left = cli.run("kernel", "ls", "-o", "json").json();
         assertEquals(1, left.size());
-        assertEquals(false, left.path(0).path("default").asBoolean(), "nobody is the default now");
+        assertEquals(false, left.path(0).path("default").asBoolean(), "no kernel is the default after the removal");
     }
 
     /** Creates a disk with an ext4 file system of the given tree, starting at {@code startByte}. */

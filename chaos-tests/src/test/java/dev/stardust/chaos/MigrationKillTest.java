@@ -44,7 +44,7 @@ class MigrationKillTest {
         cluster = TestCluster.start(folder, 3, SEED);
         kills = new MigrationKill(cluster);
         calmMs = kills.calmMs("calm");
-        System.out.println("copying takes " + calmMs + " ms when nobody is killed");
+        System.out.println("copying takes " + calmMs + " ms without a kill");
         assertTrue(
                 Files.readString(cluster.members().get(1).data().resolve("node.log"))
                         .contains("COMMITTING while the guest is already running"),

@@ -46,13 +46,13 @@ class NodeWithoutRightsTest {
 
             cli.run("run", "--name", "web", "--net", "nat:" + FORWARDED + ":80", "--rng", "--args", "hb_ms=200")
                     .ok();
-            LocalCluster.await("the guest works", TIMEOUT_MS, () -> GuestLog.read(node.serialLog("web"))
+            LocalCluster.await("the guest sends heartbeats", TIMEOUT_MS, () -> GuestLog.read(node.serialLog("web"))
                     .last()
                     .filter(beat -> beat.n() > 3)
                     .isPresent());
             String shown = cli.run("inspect", "web").ok().out();
             assertTrue(shown.contains("network 0"), shown);
-            assertTrue(listens(host), "the forwarded port leads nowhere");
+            assertTrue(listens(host), "nothing listens on the forwarded port");
             assertEquals("", External.run(10, List.of("ip", "-n", host.name(), "link", "show", "type", "bridge")));
 
             cli.run("rm", "--force", "web").ok();

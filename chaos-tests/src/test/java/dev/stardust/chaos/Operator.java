@@ -48,13 +48,16 @@ public record Operator(LocalCluster nodes, Member at) {
 
     /** Waits until a field of an API response contains the given text. */
     public void await(String path, String field, String part) {
-        LocalCluster.await(path + " says '" + part + "' in " + field, LIMIT_MS, () -> {
-            JsonNode told = get(path);
-            if (!(field.isEmpty() ? told.toString() : told.path(field).asText()).contains(part)) {
-                throw new IllegalStateException(told.toString());
-            }
-            return true;
-        });
+        LocalCluster.await(
+                (field.isEmpty() ? "" : "the field " + field + " of ") + path + " contains '" + part + "'",
+                LIMIT_MS,
+                () -> {
+                    JsonNode told = get(path);
+                    if (!(field.isEmpty() ? told.toString() : told.path(field).asText()).contains(part)) {
+                        throw new IllegalStateException(told.toString());
+                    }
+                    return true;
+                });
     }
 
     /** Waits until the VM would fail over if its host died. */

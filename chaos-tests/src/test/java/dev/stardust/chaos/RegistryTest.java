@@ -82,7 +82,7 @@ class RegistryTest {
                 .redirectErrorStream(true)
                 .redirectOutput(folder.resolve("registry.log").toFile())
                 .start();
-        LocalCluster.await("the registry to answer", TIMEOUT_MS, () -> {
+        LocalCluster.await("the image registry accepts connections", TIMEOUT_MS, () -> {
             try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), Integer.parseInt(host.split(":")[1]))) {
                 return socket.isConnected();
             } catch (IOException e) {

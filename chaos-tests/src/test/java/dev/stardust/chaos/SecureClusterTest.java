@@ -84,7 +84,7 @@ class SecureClusterTest {
             operator.type("cluster backup " + first.data().resolve("id.json"))
                     .refused(2, "only a new file or an earlier backup");
             operator.type("cluster restore " + folder.resolve("backup") + " --data " + first.data())
-                    .refused(4, "runs");
+                    .refused(4, "is running: omit --data");
             operator.out("migrate web --to node-3");
             String worker = there.of("web", "workerPid");
             there.type("cluster recover --yes").refused(4, "has a majority");
@@ -106,7 +106,8 @@ class SecureClusterTest {
             there.await("/cluster", "alive", "2");
             there.out("cluster restore --yes " + folder.resolve("backup"));
             operator.await("/vms/gone", "state", "failed");
-            assertEquals("it was never started on this host", operator.of("gone", "reason"), "and no restart follows");
+            assertEquals(
+                    "it was never started on this host", operator.of("gone", "reason"), "no restart must be pending");
             for (String vm : List.of("web", "later")) {
                 operator.await("/vms/" + vm, "state", "running");
             }
@@ -156,8 +157,9 @@ class SecureClusterTest {
 
             // From here on, each restart loses the quorum.
             Operator.signal("TERM", LocalCluster.nodeProcesses(second));
-            LocalCluster.await("node-2 has ended", Operator.LIMIT_MS, () -> LocalCluster.nodeProcesses(second)
-                    .isEmpty());
+            LocalCluster.await(
+                    "the node process of node-2 has exited", Operator.LIMIT_MS, () -> LocalCluster.nodeProcesses(second)
+                            .isEmpty());
             assertEquals(
                     "hosts using TLS: node-1, node-3\nnode-2 did not respond: start its node, then run"
                             + " 'stardust cluster secure' again\n",
@@ -209,13 +211,13 @@ class SecureClusterTest {
                                     }
                                 })
                                 instanceof SocketTimeoutException,
-                        "port " + port + " waits for what a stranger says");
+                        "port " + port + " keeps a connection without a client certificate open");
             }
             try (Socket plain = new Socket(InetAddress.getLoopbackAddress(), port)) {
                 plain.setSoTimeout(20_000);
                 plain.getOutputStream().write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
                 int answer = plain.getInputStream().read();
-                assertTrue(answer < 0 || answer == TLS_ALERT, "port " + port + " answers plain text");
+                assertTrue(answer < 0 || answer == TLS_ALERT, "port " + port + " responds to plain text");
             }
         }
     }

@@ -122,9 +122,9 @@ class UpkeepTest {
         long unknown = sent("there", "node-2");
         assertTrue(unknown > 16 << 20, "sent " + unknown);
         operator.await("/events?name=there", "", "has moved from node-1 to node-2, with a pause of");
-        assertTrue(sent("like", "node-2") < unknown / 10, "the equal pages of a VM that runs there");
-        assertTrue(sent("there", "node-1") < unknown / 10, "its own older copy");
-        assertTrue(sent("apart", "node-2") > 16 << 20, "a strict VM gets nothing of others");
+        assertTrue(sent("like", "node-2") < unknown / 10, "identical pages of a VM on the target must be reused");
+        assertTrue(sent("there", "node-1") < unknown / 10, "the VM's own cached pages must be reused");
+        assertTrue(sent("apart", "node-2") > 16 << 20, "a strict VM must not reuse pages of other VMs");
         operator.out("deployment rm --force moves");
         operator.with("deploy", file("moves", "", "name: apart, isolation: strict" + filled + " rate_mibs=0"))
                 .ok();
@@ -132,7 +132,8 @@ class UpkeepTest {
         sent("apart", "node-2");
         try (Stream<Path> left =
                 Files.list(cluster.nodes().member("node-1").data().resolve("moved"))) {
-            assertEquals(1, left.count(), "what removed VMs have left is gone, also that of one of the same name");
+            assertEquals(
+                    1, left.count(), "cached pages of removed VMs must be deleted, even if a new VM has the same name");
         }
         operator.out("deployment rm --force moves");
 
@@ -164,7 +165,7 @@ class UpkeepTest {
         boolean ours = operator.of("back", "hypervisor").startsWith("kvm");
         // Our own VMM maps the copy, once that is synced.
         for (int trip = 1; trip == 1 || (ours && !mapsItsCopy("back")); trip++) {
-            assertTrue(trip <= 10, "its copy is never mapped");
+            assertTrue(trip <= 10, "the worker never maps the cached memory");
             sent("back", "node-2");
             // Nothing shows the sync, which starts after half a second, so each trip stays away longer.
             awaitHeartbeats("back", "node-2", 8 * trip);
@@ -173,7 +174,9 @@ class UpkeepTest {
         }
         assertEquals(ours, mapsItsCopy("back"));
         FileTree.delete(cluster.nodes().member("node-2").data().resolve("moved"));
-        assertTrue(sent("back", "node-2") > 32 << 20, "also what it has not touched since");
+        assertTrue(
+                sent("back", "node-2") > 32 << 20,
+                "pages that the guest has not touched since it returned must be sent too");
         operator.out("deployment rm --force back");
     }
 
@@ -215,7 +218,7 @@ class UpkeepTest {
                         .post("/vms/slow/migrate", Map.of("to", "node-2", "mibPerSecond", 1))
                         .path("job")
                         .asText();
-        LocalCluster.await("its first round is under way", Operator.LIMIT_MS, () -> {
+        LocalCluster.await("the migration's first round reports progress", Operator.LIMIT_MS, () -> {
             JsonNode going = operator.get(job).path("result").path("going");
             return going.path("round").asInt() == 1
                     && going.path("percent").asInt() > 0
@@ -259,7 +262,7 @@ class UpkeepTest {
         operator.with("deploy", file("picky", "", picky + ", args: rate_mibs=0 hb_ms=100 disk_kibs=256"))
                 .ok();
         Path before = cluster.nodes().member("node-3").serialLog("picky");
-        LocalCluster.await("it has written", Operator.LIMIT_MS, () -> GuestLog.read(before)
+        LocalCluster.await("picky has written to its disk", Operator.LIMIT_MS, () -> GuestLog.read(before)
                 .last()
                 .filter(beat -> beat.diskChecked() > 0)
                 .isPresent());
@@ -270,21 +273,23 @@ class UpkeepTest {
             operator.await(
                     "/vms/loyal",
                     "reason",
-                    "the drain of host node-3 reached its deadline; restarts after 'stardust node ready'");
+                    "the drain of host node-3 reached its deadline; a restart follows after 'stardust node ready'");
             operator.await("/vms/picky", "state", "stopped");
             assertTrue(
                     operator.out("explain picky").contains("no other host can take it right now"),
-                    "it still fails over");
+                    "the stopped VM must still be eligible for failover");
 
             cluster.api().post("/nodes/node-2/labels", Map.of("labels", Map.of("ssd", "yes")));
             Path after = cluster.nodes().member("node-2").serialLog("picky");
-            LocalCluster.await("it boots on node-2", Operator.LIMIT_MS, () -> GuestLog.read(after)
+            LocalCluster.await("picky has booted on node-2", Operator.LIMIT_MS, () -> GuestLog.read(after)
                     .diskSha256()
                     .isPresent());
-            assertNotEquals(image, GuestLog.read(after).diskSha256().orElseThrow(), "its writes have moved too");
+            assertNotEquals(
+                    image, GuestLog.read(after).diskSha256().orElseThrow(), "the VM's disk writes must move with it");
             assertTrue(operator.out("inspect picky").matches("(?s).*\nrevision +1\nupToDate +true\n.*"));
             assertFalse(operator.out("events picky").contains("(earlier VM)"));
-            LocalCluster.await("node-3 has removed it", Operator.LIMIT_MS, () -> Files.notExists(before));
+            LocalCluster.await(
+                    "node-3 has removed its copy of picky", Operator.LIMIT_MS, () -> Files.notExists(before));
         } finally {
             operator.out("node ready node-3");
         }
@@ -315,7 +320,7 @@ class UpkeepTest {
         Path inTheWay = Files.createDirectories(target.data().resolve("records/kept/vm.json.new/in-the-way"));
         operator.type("migrate kept --to node-2").refused(6, "was not moved");
         LocalCluster.await(
-                "it has nothing of it",
+                "the target has removed the VM's record and directory",
                 Operator.LIMIT_MS,
                 () -> Files.notExists(inTheWay) && Files.notExists(target.vmFolder("kept")));
         Instant before = Instant.now();
@@ -325,7 +330,9 @@ class UpkeepTest {
         operator.out("stop kept");
         String all = operator.out("logs kept");
         String recent = operator.out("logs kept --since " + before);
-        assertTrue(all.endsWith(recent) && recent.length() < all.length(), "the times of the log have moved too");
+        assertTrue(
+                all.endsWith(recent) && recent.length() < all.length(),
+                "the log's timestamps must migrate with the VM");
         assertTrue(recent.length() >= all.length() - earlier, recent);
         operator.out("deployment rm --force kept");
     }
@@ -340,7 +347,7 @@ class UpkeepTest {
                                 "name: brief, placement: {prefer: {rack: node-1}}, args: fill_mib=16 rate_mibs=0 random_pct=100 seed=9 disk_read=0 hb_ms=100 run_s=5"))
                 .ok();
         Path log = cluster.nodes().member("node-1").serialLog("brief");
-        LocalCluster.await("it has filled its memory", Operator.LIMIT_MS, () -> GuestLog.read(log)
+        LocalCluster.await("the guest has filled its memory", Operator.LIMIT_MS, () -> GuestLog.read(log)
                 .last()
                 .isPresent());
         Cli.Answer answer = operator.type("migrate brief --to node-2 --bandwidth 1MiB/s");
@@ -362,7 +369,7 @@ class UpkeepTest {
     private static void works(String vm, String host) {
         Path log = cluster.nodes().member(host).serialLog(vm);
         long before = GuestLog.read(log).last().map(GuestLog.Heartbeat::n).orElse(0L);
-        LocalCluster.await(vm + " works on " + host, 60_000, () -> GuestLog.read(log)
+        LocalCluster.await(vm + " sends heartbeats on " + host, 60_000, () -> GuestLog.read(log)
                 .last()
                 .filter(beat -> beat.n() > before + 1)
                 .isPresent());
@@ -405,7 +412,10 @@ class UpkeepTest {
             Operator.signal("CONT", LocalCluster.nodeProcesses(frozen));
         }
         operator.await("/snapshots", "", "left behind on node-3");
-        LocalCluster.await("its old disk is gone", Operator.LIMIT_MS, () -> !Files.exists(frozen.vmFolder("web")));
+        LocalCluster.await(
+                "node-3 has deleted the old disk of web",
+                Operator.LIMIT_MS,
+                () -> !Files.exists(frozen.vmFolder("web")));
         operator.await("/vms/pet", "workerPid", other);
         assertEquals("running", operator.of("pet", "state"));
         operator.out("deployment rm --force fence");
@@ -444,7 +454,7 @@ class UpkeepTest {
         assertEquals("running " + IDLE, operator.of("app-1", "state") + " " + operator.of("app-1", "args"));
         assertTrue(
                 Long.parseLong(operator.of("app-3", "uptimeMs")) > Long.parseLong(third) + 1_000,
-                "the third was not touched");
+                "app-3 must not be restarted");
 
         operator.out("deployment scale shop app=1");
         assertEquals("stopped", operator.of("app-2", "state"));
@@ -514,7 +524,7 @@ class UpkeepTest {
         // Hosts replicate chunks some seconds after they join, and garbage collection keeps chunks that are offered
         // while it runs.
         LocalCluster.await(
-                "copies are in place",
+                "all chunks are replicated",
                 Operator.LIMIT_MS,
                 () -> cluster.api().get("/cluster").required("copying").isEmpty());
         byte[] used = image("used", 1);
@@ -532,7 +542,7 @@ class UpkeepTest {
                                 + freed.path("node-3").asLong()
                         >= 2L * used.length,
                 freed::toString);
-        assertTrue(before - diskBytes() >= 1.9 * used.length, "the disks have it back");
+        assertTrue(before - diskBytes() >= 1.9 * used.length, "the disk space must be freed");
 
         operator.out("rm --force reader");
         operator.out("image rm used");
@@ -546,7 +556,10 @@ class UpkeepTest {
         operator.out("snapshot rm kept");
         long kept = diskBytes();
         operator.out("cluster set collect-after 1");
-        LocalCluster.await("it is freed unasked", Operator.LIMIT_MS, () -> kept - diskBytes() >= 1.9 * used.length);
+        LocalCluster.await(
+                "automatic garbage collection has freed the space",
+                Operator.LIMIT_MS,
+                () -> kept - diskBytes() >= 1.9 * used.length);
         operator.out("cluster set collect-after 1200");
     }
 

@@ -109,7 +109,7 @@ class UploadedImagesTest {
         Process first = typed.redirectErrorStream(true)
                 .redirectOutput(folder.resolve("first.log").toFile())
                 .start();
-        LocalCluster.await("some of it is there", TIMEOUT_MS, () -> sent() > 4 * MIB);
+        LocalCluster.await("more than 4 MiB are uploaded", TIMEOUT_MS, () -> sent() > 4 * MIB);
         first.destroyForcibly().waitFor();
         long there = sent();
         assertTrue(there > 4 * MIB && there < 128 * MIB, there + " bytes were sent before the command was killed");
@@ -120,7 +120,7 @@ class UploadedImagesTest {
         JsonNode image = inspect("cut");
         assertEquals(sha256(disk), image.path("sha256").asText());
         assertEquals("disk.raw", image.path("source").asText());
-        assertEquals(List.of(), uploads(), "what was imported is needed no more");
+        assertEquals(List.of(), uploads(), "the upload must be deleted after the import");
     }
 
     @Test
@@ -160,7 +160,7 @@ class UploadedImagesTest {
 
         String asked = cli.run("image", "prune").ok().out();
         assertTrue(asked.contains("spare "), asked);
-        assertEquals("spare", inspect("spare").path("name").asText(), "without -a nothing goes");
+        assertEquals("spare", inspect("spare").path("name").asText(), "without -a, no image is removed");
         Path no = Files.writeString(folder.resolve("no"), "n\n");
         cli.fed(no, "image", "prune", "-a").ok();
         inspect("spare");

@@ -74,18 +74,18 @@ class WorkerKillTest {
         assertEquals(1, otherWorkers.size(), "VMs share a worker, on KVM as on QEMU");
         assertFalse(otherWorkers.contains(strictWorker), "a strict VM has a worker of its own");
         try (GuestWatch strict = new GuestWatch(cluster.nodes(), "strict")) {
-            LocalCluster.await("strict works", TIMEOUT_MS, () -> strict.lastHeartbeat() > 2);
+            LocalCluster.await("VM strict sends heartbeats", TIMEOUT_MS, () -> strict.lastHeartbeat() > 2);
             otherWorkers.forEach(
                     pid -> assertTrue(ProcessHandle.of(pid).orElseThrow().destroyForcibly()));
             for (String vm : List.of("shared-1", "shared-2")) {
                 LocalCluster.await(
-                        vm + " is failed", TIMEOUT_MS, () -> state(vm).equals("failed"));
+                        vm + " has failed", TIMEOUT_MS, () -> state(vm).equals("failed"));
                 JsonNode shown = cluster.vm(host, vm);
                 assertTrue(shown.path("reason").asText().contains("worker"), shown::toString);
                 assertEquals(List.of(), RunningVcpu.of(cluster.nodes(), vm));
             }
             long beat = strict.lastHeartbeat();
-            LocalCluster.await("strict goes on", TIMEOUT_MS, () -> strict.lastHeartbeat() > beat + 4);
+            LocalCluster.await("VM strict sends more heartbeats", TIMEOUT_MS, () -> strict.lastHeartbeat() > beat + 4);
             assertEquals("running", state("strict"));
             assertEquals(List.of(), strict.wrong());
         }
@@ -108,15 +108,16 @@ class WorkerKillTest {
             LocalCluster.killNode(host);
             long beat = watch.lastHeartbeat();
             LocalCluster.await(
-                    "the guest goes on without its node", TIMEOUT_MS, () -> watch.lastHeartbeat() > beat + 4);
+                    "the guest sends heartbeats without its node", TIMEOUT_MS, () -> watch.lastHeartbeat() > beat + 4);
             assertTrue(LocalCluster.nodeProcesses(host).isEmpty());
             cluster.nodes().start(host);
             cluster.nodes().awaitState(host, "member", TIMEOUT_MS * 2);
-            LocalCluster.await(
-                    "it is running again", TIMEOUT_MS, () -> state("lasting").equals("running"));
+            LocalCluster.await("the restarted node reports the VM as running", TIMEOUT_MS, () -> state("lasting")
+                    .equals("running"));
             long later = watch.lastHeartbeat();
-            LocalCluster.await("the guest goes on", TIMEOUT_MS, () -> watch.lastHeartbeat() > later + 2);
-            assertEquals(before, RunningVcpu.of(cluster.nodes(), "lasting"), "the same thread of the same worker");
+            LocalCluster.await("the guest sends more heartbeats", TIMEOUT_MS, () -> watch.lastHeartbeat() > later + 2);
+            assertEquals(
+                    before, RunningVcpu.of(cluster.nodes(), "lasting"), "the VM must keep its worker and vCPU thread");
             // The node controls the VM again: the worker obeys its stop request.
             cluster.api().post("/vms/lasting/stop", java.util.Map.of());
             assertEquals("stopped", state("lasting"));
