@@ -14,7 +14,7 @@ import java.util.List;
  *     registers ({@link dev.stardust.hypervisor.platform.PmRegisters})
  */
 public record AcpiPlatform(int vcpus, int maxVcpus, List<VirtioSlot> virtio, int eventGsi, boolean legacy) {
-    /** Most vCPUs: APIC ids of 8 bits, one of which is the IOAPIC's and one the broadcast. */
+    /** The maximum number of vCPUs. APIC ids have 8 bits, and the IOAPIC and broadcast use one id each. */
     public static final int MAX_VCPUS = 254;
 
     /**

@@ -74,7 +74,7 @@ public final class AcpiTables {
      */
     static AcpiImage image(AcpiPlatform platform, int base) {
         byte[] facs = platform.legacy() ? facs() : new byte[0];
-        int dsdtAt = facs.length; // first, since it alone has to be aligned to 64 bytes
+        int dsdtAt = facs.length; // The FACS comes first, because only it needs 64-byte alignment.
         byte[] dsdt = table("DSDT", DSDT_REVISION, Dsdt.of(platform));
         int fadtAt = dsdtAt + padded(dsdt.length);
         byte[] fadt = table("FACP", Fadt.REVISION, Fadt.content(platform, base, base + dsdtAt));
@@ -137,14 +137,14 @@ public final class AcpiTables {
                     .put((byte) id);
             out.putInt(id < platform.vcpus() ? ENABLED : ONLINE_CAPABLE);
         }
-        out.put((byte) IO_APIC).put((byte) IO_APIC_SIZE).put((byte) apics).put((byte) 0); // an id of its own
+        out.put((byte) IO_APIC).put((byte) IO_APIC_SIZE).put((byte) apics).put((byte) 0); // The IOAPIC's own id.
         out.putInt(IO_APIC_ADDRESS).putInt(0);
         out.put((byte) LOCAL_APIC_NMI).put((byte) LOCAL_APIC_NMI_SIZE).put((byte) ALL_PROCESSORS);
         out.putShort((short) 0).put((byte) LINT1);
         return table("APIC", MADT_REVISION, out.array());
     }
 
-    /** A table of that content, after its header. */
+    /** Prefixes the content with an ACPI table header. */
     private static byte[] table(String signature, int revision, byte[] content) {
         ByteBuffer out = ByteBuffer.allocate(HEADER_SIZE + content.length).order(ByteOrder.LITTLE_ENDIAN);
         out.put(ascii(signature)).putInt(out.capacity()).put((byte) revision).put((byte) 0);

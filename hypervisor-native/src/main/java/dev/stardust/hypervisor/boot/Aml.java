@@ -130,7 +130,7 @@ final class Aml {
         return concat(bytes(EXTENDED, DEVICE), sized(path(name), concat(terms)));
     }
 
-    /** A method that runs in one thread at a time. */
+    /** Encodes a serialized method. */
     static byte[] method(String name, int arguments, byte[]... terms) {
         return concat(bytes(METHOD), sized(path(name), bytes(arguments | METHOD_SERIALIZED), concat(terms)));
     }
@@ -209,7 +209,8 @@ final class Aml {
         byte[] content = concat(parts);
         for (int width = 1; ; width++) {
             int length = content.length + width;
-            // One byte has six bits for the length; more have four there and eight in each byte that follows.
+            // A one-byte length has six bits. A longer one has four bits in the first byte and eight in each following
+            // byte.
             if (width == 1 ? length < 1 << 6 : length < 1 << (8 * width - 4)) {
                 return concat(length(length, width), content);
             }

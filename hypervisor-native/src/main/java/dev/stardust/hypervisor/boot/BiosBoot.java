@@ -83,7 +83,7 @@ public final class BiosBoot {
         return map.array();
     }
 
-    /** Open Firmware's paths, as SeaBIOS makes them of virtio-mmio devices ({@code src/boot.c}). */
+    /** Returns the Open Firmware device paths that SeaBIOS uses for virtio-mmio devices ({@code src/boot.c}). */
     private static byte[] bootOrder(List<VirtioSlot> slots) {
         return slots.stream()
                 .map(slot -> String.format(Locale.ROOT, "/virtio-mmio@%016x/channel@0/disk@0,0", slot.address()))

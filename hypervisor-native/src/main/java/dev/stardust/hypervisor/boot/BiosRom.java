@@ -55,7 +55,7 @@ public final class BiosRom implements AutoCloseable {
         }
     }
 
-    /** Refuses a file that is no BIOS's image. */
+    /** Throws unless the file has a valid size for a BIOS image. */
     static void check(BootFile file) {
         long size = file.sizeBytes();
         if (size == 0 || size > MAX_BYTES || size % UNIT_BYTES != 0) {
@@ -64,7 +64,7 @@ public final class BiosRom implements AutoCloseable {
         }
     }
 
-    /** Where the guest has it. */
+    /** Returns the ROM's guest-physical region. */
     public MemoryRegion region() {
         return new MemoryRegion(Kind.ROM, END - image.length(), image.length(), image.address());
     }

@@ -14,7 +14,7 @@ public final class BootCatalog {
     private static final int SYSTEM_ID = 7;
     private static final int CATALOG_SECTOR = 0x47;
 
-    /** More than any catalog has; a larger one is damaged. */
+    /** A larger catalog is treated as damaged. */
     private static final int MAX_SECTORS = 16;
 
     private static final int ENTRY_BYTES = 32;

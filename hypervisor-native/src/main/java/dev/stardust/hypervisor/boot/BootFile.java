@@ -78,12 +78,12 @@ final class BootFile implements AutoCloseable {
     /**
      * Opens a file.
      *
-     * @param what what error texts call it
-     * @throws BootException if it is not a file that can be read
+     * @param what the file's role in error messages, such as "kernel"
+     * @throws BootException if the path is not a readable regular file
      */
     static BootFile open(String what, Path path) {
         String name = "the " + what + " " + path;
-        // Asked first, since opening a pipe waits for a writer.
+        // Check first, because opening a pipe blocks until it has a writer.
         if (Files.exists(path) && !Files.isRegularFile(path)) {
             throw new BootException("cannot read " + name + ": it is not a regular file");
         }
@@ -109,15 +109,15 @@ final class BootFile implements AutoCloseable {
         return sizeBytes;
     }
 
-    /** Whether a range, whatever its values, lies in the file. */
+    /** Returns whether a range lies within the file. Safe for any argument values. */
     boolean contains(long offset, long length) {
         return offset >= 0 && length >= 0 && length <= sizeBytes - offset;
     }
 
     /**
-     * Reads a range, to be taken as little-endian.
+     * Reads a range into a little-endian buffer.
      *
-     * @throws BootException if the file does not have it
+     * @throws BootException if the range is outside the file
      */
     ByteBuffer read(long offset, int length) {
         ByteBuffer bytes = ByteBuffer.allocateDirect(length).order(ByteOrder.LITTLE_ENDIAN);
@@ -130,9 +130,9 @@ final class BootFile implements AutoCloseable {
     }
 
     /**
-     * Reads a range into guest RAM, where the caller knows it fits.
+     * Reads a range into guest RAM. The caller has checked that it fits.
      *
-     * @throws BootException if the file does not have it
+     * @throws BootException if the range is outside the file
      */
     void copyTo(GuestMemory memory, long guestAddress, long offset, long length) {
         readFully(offset, length, memory.checkedAddress(guestAddress, length));
@@ -151,7 +151,7 @@ final class BootFile implements AutoCloseable {
                 throw new BootException("cannot read " + name + ": " + e.getMessage(), e);
             }
             if (n == 0) {
-                throw cutShort(); // it shrank meanwhile
+                throw cutShort(); // The file shrank after it was opened.
             }
             done += n;
         }

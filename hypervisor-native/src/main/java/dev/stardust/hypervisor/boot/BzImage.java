@@ -110,7 +110,7 @@ record BzImage(
                 (int) Math.min(unsigned(in, CMDLINE_SIZE), CommandLine.MAX_BYTES));
     }
 
-    /** The preferred address: a relocatable kernel that lies there stays, another one would move itself there. */
+    /** Returns the kernel's preferred address. Loading it there saves the kernel from moving itself. */
     private static long loadAddress(BootFile file, ByteBuffer in) {
         long alignment = unsigned(in, KERNEL_ALIGNMENT);
         check(

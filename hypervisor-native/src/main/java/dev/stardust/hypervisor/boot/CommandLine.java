@@ -14,7 +14,7 @@ import java.util.Arrays;
 final class CommandLine {
     static final long ADDRESS = 0x20000;
 
-    /** Most bytes without the NUL: what Linux takes on x86. */
+    /** Linux's limit on x86, excluding the NUL. */
     static final int MAX_BYTES = 2047;
 
     private static final String BARE_OWNER = "Stardust";

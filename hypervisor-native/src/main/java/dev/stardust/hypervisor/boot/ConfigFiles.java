@@ -52,14 +52,14 @@ final class ConfigFiles {
         }
     }
 
-    /** Refuses a menu that nobody could choose from. */
+    /** Rejects a menu with an unreasonable number of entries. */
     static void checkEntries(int count) {
         if (count > MAX_ENTRIES) {
             throw new BootException("the boot configuration has more than " + MAX_ENTRIES + " entries");
         }
     }
 
-    /** The folder of an absolute path, with its last slash. */
+    /** Returns the directory of an absolute path, with its trailing slash. */
     static String folder(String path) {
         return path.substring(0, path.lastIndexOf('/') + 1);
     }

@@ -63,7 +63,7 @@ final class Dsdt {
         return device("PWRB", name("_HID", eisaId("PNP0C0C")), name("_UID", integer(0)));
     }
 
-    /** The generic event device: its interrupt makes the guest ask the power controller what happened. */
+    /** The generic event device. Its interrupt makes the guest read the pending events from the power controller. */
     private static byte[] events(int gsi) {
         return device(
                 "GED",

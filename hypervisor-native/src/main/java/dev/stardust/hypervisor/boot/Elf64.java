@@ -11,7 +11,7 @@ import java.util.List;
  * copied to guest RAM without further checks. The file must stay open until they are copied.
  */
 public final class Elf64 {
-    /** The lowest guest-physical address a kernel may take; what is below belongs to the loader. */
+    /** The lowest guest-physical address for a kernel. The memory below it is reserved for the loader. */
     public static final long LOAD_START = 0x100000;
 
     private static final int EHDR_SIZE = 64;
@@ -168,7 +168,7 @@ public final class Elf64 {
         return List.copyOf(segments);
     }
 
-    /** The first address above the last segment: what RAM must at least hold, in bytes. */
+    /** Returns the end of the last segment, which is the minimum RAM size in bytes. */
     long endAddress() {
         return segments.get(segments.size() - 1).end();
     }

@@ -80,7 +80,7 @@ final class Fadt {
         return content;
     }
 
-    /** Where the table, which lies at {@code at}, points to others. */
+    /** Returns the positions of the pointers to other tables, for a FADT at offset {@code at}. */
     static List<AcpiImage.Pointer> pointers(AcpiPlatform platform, int at) {
         Stream<AcpiImage.Pointer> facs =
                 platform.legacy() ? Stream.of(new AcpiImage.Pointer(at + FACS, Integer.BYTES)) : Stream.empty();
@@ -120,7 +120,9 @@ final class Fadt {
         putPort(X_PM1A_CONTROL, control, PmRegisters.CONTROL_BYTES);
     }
 
-    /** A generic address of one byte or more; how wide to access is told for one byte, as QEMU does. */
+    /**
+     * Writes a generic address for an I/O port. As in QEMU, the access size is specified only for one-byte registers.
+     */
     private void putPort(int at, int port, int bytes) {
         out.put(at, (byte) SYSTEM_IO).put(at + 1, (byte) (bytes * Byte.SIZE));
         out.put(at + 3, (byte) (bytes == Byte.BYTES ? BYTE_ACCESS : ANY_ACCESS));

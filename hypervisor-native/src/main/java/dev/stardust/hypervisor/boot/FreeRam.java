@@ -14,7 +14,7 @@ final class FreeRam {
 
     private record Range(long start, long end) {}
 
-    /** Makes a range free. Ranges that are added do not overlap and come in order. */
+    /** Adds a free range. Ranges must be added in ascending order and must not overlap. */
     void add(long start, long end) {
         if (start < Math.min(end, END)) {
             free.add(new Range(start, Math.min(end, END)));
@@ -45,12 +45,11 @@ final class FreeRam {
     }
 
     /**
-     * Finds the lowest free range, which stays free.
+     * Finds the lowest free range of the given size, without allocating it.
      *
-     * @param alignment what its address is to be a multiple of
-     * @param from the lowest address it may have
-     * @param to what its end may not exceed
-     * @return its address, or -1 if there is none
+     * @param from the lowest allowed address
+     * @param to the highest allowed end
+     * @return the address, or -1 if there is none
      */
     long lowest(long bytes, long alignment, long from, long to) {
         for (Range range : free) {
@@ -62,7 +61,7 @@ final class FreeRam {
         return -1;
     }
 
-    /** As {@link #lowest}, the highest. */
+    /** Like {@link #lowest}, but finds the highest range. */
     long highest(long bytes, long alignment, long from, long to) {
         for (int i = free.size() - 1; i >= 0; i--) {
             Range range = free.get(i);

@@ -176,7 +176,7 @@ final class GrubConfig {
         }
     }
 
-    /** The first one counts: others are in branches for other machines. */
+    /** Uses the first kernel, because later ones are in branches for other platforms. */
     private static void setKernel(Loader loader, List<String> arguments) {
         if (loader != null && loader.kernel == null && !arguments.isEmpty()) {
             loader.kernel = absolute(arguments.get(0));
@@ -190,7 +190,7 @@ final class GrubConfig {
         }
     }
 
-    /** Paths are of the ISO, whatever device GRUB would call it by. */
+    /** Removes GRUB's device prefix, because all paths refer to the ISO. */
     private static String absolute(String name) {
         String plain = DEVICE.matcher(name).replaceFirst("");
         return plain.startsWith("/") ? plain : "/" + plain;
@@ -213,7 +213,7 @@ final class GrubConfig {
                 .toList();
     }
 
-    /** Whether the default leads to it; one that names a submenu leads to its first entry. */
+    /** Returns whether the default selects this entry. A default that names a submenu selects its first entry. */
     private static boolean isNamed(Loader loader, String... wanted) {
         for (int i = 0; i < wanted.length; i++) {
             if (i >= loader.places.size() || !loader.places.get(i).isNamed(wanted[i])) {

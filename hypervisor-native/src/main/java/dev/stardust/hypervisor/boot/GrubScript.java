@@ -15,7 +15,7 @@ final class GrubScript {
     private final Map<String, String> variables;
     private int at;
 
-    /** Characters of the command's words, which variables can make many. */
+    /** The number of characters that variable expansion has added to the current command. */
     private int length;
 
     /** The token that terminates a GRUB command. */
@@ -70,7 +70,7 @@ final class GrubScript {
         at = end < 0 ? text.length() : end;
     }
 
-    /** A word that is nothing but empty variables is no word. */
+    /** An unquoted word that expands to nothing is dropped. */
     private void readWord(List<String> words) {
         StringBuilder word = new StringBuilder();
         boolean quoted = false;

@@ -15,7 +15,7 @@ import java.util.stream.Stream;
  * directly, without running its boot loader.
  */
 public final class IsoBootConfig {
-    /** Where the loaders look, and where distributions put them. */
+    /** The paths that boot loaders search or distributions use. */
     private static final List<String> ISOLINUX = List.of(
             "/boot/isolinux/isolinux.cfg",
             "/isolinux/isolinux.cfg",
@@ -30,7 +30,7 @@ public final class IsoBootConfig {
     private static final long MAX_KERNEL_BYTES = 512L << 20;
     private static final long MAX_INITRD_BYTES = 2L << 30;
 
-    /** Linux takes archives one after the other when each begins at a multiple of this. */
+    /** Linux accepts concatenated archives if each starts at a multiple of this value. */
     private static final int INITRD_ALIGNMENT = 4;
 
     private final String file;
@@ -87,9 +87,9 @@ public final class IsoBootConfig {
     }
 
     /**
-     * The first configuration with a Linux entry.
+     * Returns the first configuration that has a Linux entry.
      *
-     * @throws BootException if there is none; it says what was found
+     * @throws BootException if there is none; the message lists the configurations found
      */
     public static IsoBootConfig find(IsoImage image) {
         List<IsoBootConfig> all = findAll(image);
@@ -103,7 +103,7 @@ public final class IsoBootConfig {
         });
     }
 
-    /** The configuration's path in the ISO; files that it includes are not told. */
+    /** Returns the path of the top-level configuration file in the ISO. */
     public String file() {
         return file;
     }
@@ -140,10 +140,10 @@ public final class IsoBootConfig {
     }
 
     /**
-     * Copies an entry's kernel and initrds, the latter to one file, into a folder.
+     * Copies an entry's kernel and its concatenated initrds into a directory.
      *
-     * @throws BootException if the ISO does not have them
-     * @throws IOException if the folder does not take them
+     * @throws BootException if a file is missing from the ISO
+     * @throws IOException if the directory cannot be written
      */
     public Extracted extract(IsoImage image, Entry entry, Path folder) throws IOException {
         Path kernel = folder.resolve("kernel");

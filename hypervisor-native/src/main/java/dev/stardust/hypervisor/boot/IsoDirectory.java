@@ -30,14 +30,14 @@ final class IsoDirectory {
 
     private final IsoImage image;
 
-    /** Null when the image has ISO 9660's names alone. */
+    /** Null if the image has only ISO 9660 names. */
     private RockRidge rockRidge;
 
     IsoDirectory(IsoImage image) {
         this.image = image;
     }
 
-    /** The root, from its record in the volume descriptor; whether there are Rock Ridge names is seen in it. */
+    /** Reads the root directory from its record in the volume descriptor, and detects Rock Ridge support. */
     IsoFile root(ByteBuffer record) {
         IsoFile root = new IsoFile("/", IsoFile.Kind.DIRECTORY, List.of(extent(record)));
         IsoFile.Extent extent = root.extents().get(0);
@@ -48,7 +48,7 @@ final class IsoDirectory {
         return root;
     }
 
-    /** The entry of that name; exactly so written if there is one, else whatever the case of its letters. */
+    /** Finds an entry by name. An exact match is preferred to a case-insensitive one. */
     Optional<IsoFile> find(IsoFile directory, String name) {
         List<IsoFile> all = read(directory);
         Optional<IsoFile> exact =
@@ -124,7 +124,7 @@ final class IsoDirectory {
                 .replaceFirst("\\.$", "");
     }
 
-    /** What follows the name, which is padded to an even length of the record. */
+    /** Returns the system use area, which follows the name and its padding. */
     private static ByteBuffer systemUse(ByteBuffer record) {
         int nameBytes = Byte.toUnsignedInt(record.get(NAME_BYTES));
         int from = Math.min(record.capacity(), NAME + nameBytes + (nameBytes % 2 == 0 ? 1 : 0));

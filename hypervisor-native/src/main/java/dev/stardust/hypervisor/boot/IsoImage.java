@@ -22,7 +22,7 @@ import java.util.Optional;
  * little-endian copy.
  */
 public final class IsoImage implements Closeable {
-    /** Bytes of a sector, and of a logical block of the images that are taken. */
+    /** The sector size in bytes, which is also the only supported logical block size. */
     public static final int SECTOR_BYTES = 2048;
 
     private static final int FIRST_DESCRIPTOR = 16;

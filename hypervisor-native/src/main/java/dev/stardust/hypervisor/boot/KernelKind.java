@@ -42,7 +42,7 @@ public final class KernelKind {
         return kinds;
     }
 
-    /** What the kernel was built as, up to the first space; its text lies in the real-mode part. */
+    /** Reads the kernel's version string, up to the first space, from its real-mode part. */
     private static String version(BootFile file) {
         long at = SETUP_START
                 + Short.toUnsignedLong(file.read(VERSION_POINTER, Short.BYTES).getShort(0));

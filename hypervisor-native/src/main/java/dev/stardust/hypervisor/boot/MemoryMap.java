@@ -14,7 +14,7 @@ record MemoryMap(List<Range> ranges) {
     static final int RAM = 1;
     static final int RESERVED = 2;
 
-    /** RAM below this is what a PC's firmware leaves free: above come its own data and, from 0xa0000 on, no memory. */
+    /** The end of usable low RAM. On a PC, firmware data lies above it, and there is no RAM from 0xa0000. */
     private static final long LOW_END = 0x9fc00;
 
     private static final long HIGH_START = 0x100000;

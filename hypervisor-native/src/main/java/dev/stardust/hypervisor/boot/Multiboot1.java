@@ -17,7 +17,10 @@ final class Multiboot1 implements MultibootKernel {
     private static final int ENTRY = 28;
     private static final int HEADER_WITH_ADDRESSES_BYTES = 32;
 
-    /** Flags 0 and 1: modules at pages, which all are, and memory information, which all get. Others below 16 are demands. */
+    /**
+     * The required-feature flags that we do not support. Flags 0 (page-aligned modules) and 1 (memory information) are
+     * always satisfied.
+     */
     private static final int DEMANDS = 0xfffc;
 
     private static final int WANTS_VIDEO = 1 << 2;

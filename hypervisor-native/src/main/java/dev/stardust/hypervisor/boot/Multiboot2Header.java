@@ -196,7 +196,7 @@ final class Multiboot2Header {
                 in.getInt(20));
     }
 
-    /** Whether the image may be put elsewhere; the kernel is then told where it was put. */
+    /** Returns whether the image is relocatable. Such a kernel receives its load address. */
     boolean isRelocatable() {
         return relocation != null;
     }

@@ -28,10 +28,10 @@ record MultibootAddresses(long header, long load, long loadEnd, long bssEnd) {
     }
 
     /**
-     * What they say to load.
+     * Returns the image that these addresses describe.
      *
-     * @param headerOffset where the header is in the file
-     * @throws BootException if that is not in the file, or the entry not in it
+     * @param headerOffset the header's offset in the file
+     * @throws BootException if the range is outside the file or does not contain the entry point
      */
     MultibootImage image(BootFile file, long headerOffset, long entry) {
         long address = load == FROM_FILE_START ? header - headerOffset : load;

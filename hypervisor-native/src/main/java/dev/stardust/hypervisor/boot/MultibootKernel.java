@@ -5,14 +5,14 @@ import java.util.Optional;
 /** A kernel with a parsed Multiboot 1 or 2 header that requires no unsupported feature. */
 sealed interface MultibootKernel permits Multiboot1, Multiboot2 {
     /**
-     * Where the image goes.
+     * Chooses the image's load address.
      *
-     * @param ram RAM that is free; nothing of it is taken
-     * @throws BootException if it asks for a place that there is not
+     * @param ram the free RAM, which is not modified
+     * @throws BootException if no allowed range is free
      */
     MultibootImage place(FreeRam ram);
 
-    /** What the kernel finds in EAX. */
+    /** Returns the magic value passed in EAX. */
     long magic();
 
     /**

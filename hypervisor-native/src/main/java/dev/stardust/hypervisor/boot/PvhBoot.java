@@ -24,7 +24,7 @@ final class PvhBoot {
 
     private PvhBoot() {}
 
-    /** Whether a kernel can be entered so. */
+    /** Returns whether the kernel has a PVH entry point. */
     static boolean hasEntry(Elf64 kernel) {
         return kernel.note(NOTE_OWNER, NOTE_PHYS32_ENTRY) != null;
     }

@@ -10,7 +10,7 @@ import java.nio.charset.StandardCharsets;
  * hold the file name, an SL field marks a symbolic link, and a CE field points to a continuation area.
  */
 final class RockRidge {
-    /** Of a record that says nothing. */
+    /** The result for a record without Rock Ridge fields. */
     static final Fields NO_FIELDS = new Fields(null, false);
 
     private static final int NAME = 'N' << 8 | 'M';
@@ -43,7 +43,9 @@ final class RockRidge {
         this.skipBytes = skipBytes;
     }
 
-    /** For an image whose root's own record has this system use area; null if it tells of no fields. */
+    /**
+     * Detects Rock Ridge from the system use area of the root's own record. Returns null if the image does not use it.
+     */
     static RockRidge of(IsoImage image, ByteBuffer systemUse) {
         boolean present = systemUse.capacity() >= SHARING_BYTES
                 && signature(systemUse, 0) == SHARING
@@ -55,7 +57,7 @@ final class RockRidge {
         return Byte.toUnsignedInt(in.get(at)) << 8 | Byte.toUnsignedInt(in.get(at + 1));
     }
 
-    /** Reads a record's area and those that it goes on in. */
+    /** Reads a record's system use area and its continuation areas. */
     Fields read(ByteBuffer systemUse) {
         int skip = Math.min(skipBytes, systemUse.capacity());
         ByteBuffer area = systemUse.slice(skip, systemUse.capacity() - skip).order(ByteOrder.LITTLE_ENDIAN);
@@ -75,7 +77,7 @@ final class RockRidge {
         private boolean link;
     }
 
-    /** Reads fields until the area ends; gives the area that it goes on in, or null. */
+    /** Reads all fields of an area. Returns the continuation area, or null. */
     private ByteBuffer readArea(ByteBuffer area, Collected found) {
         ByteBuffer next = null;
         int at = 0;

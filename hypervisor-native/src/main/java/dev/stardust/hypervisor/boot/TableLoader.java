@@ -30,7 +30,7 @@ final class TableLoader {
         script = ByteBuffer.allocate(commands * COMMAND_BYTES).order(ByteOrder.LITTLE_ENDIAN);
     }
 
-    /** The script for tables that were made for the place 0. */
+    /** Returns the script for tables that were generated for address 0. */
     static byte[] script(AcpiImage image) {
         TableLoader loader =
                 new TableLoader(4 + image.pointers().size() + image.pointing().size());

@@ -7,7 +7,7 @@ import dev.stardust.hypervisor.libc.UnixSocket;
 final class ConsoleClient {
     private final int fd;
 
-    /** How far it has seen the guest's output. */
+    /** The client's position in the guest's output. */
     private long seen;
 
     /** Whether there may be something to read. */
@@ -26,7 +26,7 @@ final class ConsoleClient {
         return fd;
     }
 
-    /** Remembers what the kernel tells about the socket. */
+    /** Records an epoll event for the socket. */
     void note(boolean hungUp) {
         readable = true;
         blind |= hungUp;
@@ -43,7 +43,7 @@ final class ConsoleClient {
         }
     }
 
-    /** Sends what it has not seen, as far as it keeps up. */
+    /** Sends pending output until the socket is full. */
     void write(OutputRing output) {
         if (!blind) {
             long position = output.send(fd, seen);
@@ -55,7 +55,7 @@ final class ConsoleClient {
         }
     }
 
-    /** Whether it neither sees nor has anything left to read. */
+    /** Returns whether the client is disconnected and all its input has been read. */
     boolean isGone() {
         return blind && !readable;
     }

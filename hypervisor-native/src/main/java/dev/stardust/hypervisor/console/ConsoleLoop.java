@@ -33,7 +33,7 @@ public final class ConsoleLoop implements AutoCloseable {
         thread.start();
     }
 
-    /** Serves a console from now on; returns by which number. */
+    /** Registers a console and returns its id. */
     int add(ConsoleServer server) {
         synchronized (servers) {
             servers.put(nextId, server);
@@ -47,12 +47,12 @@ public final class ConsoleLoop implements AutoCloseable {
         }
     }
 
-    /** Tells a console whenever the descriptor is readable, until that is closed. */
+    /** Notifies a console whenever the descriptor is readable, until the descriptor is closed. */
     void watch(int id, int fd) {
         epoll.add(fd, token(id, fd));
     }
 
-    /** Tells a console each time that a client can be read or written again, until that is closed. */
+    /** Notifies a console each time a client's socket becomes readable or writable, until the socket is closed. */
     void watchSocket(int id, int fd) {
         epoll.addSocket(fd, token(id, fd));
     }
@@ -88,7 +88,7 @@ public final class ConsoleLoop implements AutoCloseable {
         }
     }
 
-    /** Ends the thread; the consoles are closed before. */
+    /** Stops the thread. All consoles must already be closed. */
     @Override
     public void close() {
         running = false;

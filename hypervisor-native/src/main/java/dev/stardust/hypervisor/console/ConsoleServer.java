@@ -35,7 +35,7 @@ public final class ConsoleServer implements ConsoleBackend {
     private final List<ConsoleClient> clients = new ArrayList<>();
     private final InputQueue input = new InputQueue();
 
-    /** Made for the first client: most consoles never have one. */
+    /** Created for the first client, because most consoles never have one. */
     private OutputRing output;
 
     private boolean woken;
@@ -109,7 +109,7 @@ public final class ConsoleServer implements ConsoleBackend {
         }
     }
 
-    /** Something happened at a descriptor; called by the loop's thread. */
+    /** Handles an event on a descriptor. Called on the loop's thread. */
     void ready(int fd, int conditions) {
         boolean typed;
         synchronized (this) {
@@ -128,7 +128,7 @@ public final class ConsoleServer implements ConsoleBackend {
             typed = !input.isEmpty();
         }
         if (typed) {
-            // Without the lock, which the guest's device takes while it holds its own.
+            // Call without the lock, because the guest's device acquires it while holding its own lock.
             onInput.run();
         }
     }
@@ -171,7 +171,7 @@ public final class ConsoleServer implements ConsoleBackend {
         }
     }
 
-    /** How many are attached. */
+    /** Returns the number of attached clients. */
     synchronized int clients() {
         return clients.size();
     }

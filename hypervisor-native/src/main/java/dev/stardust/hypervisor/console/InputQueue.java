@@ -21,7 +21,10 @@ final class InputQueue {
         return end - start == CAPACITY;
     }
 
-    /** Reads from a socket what there is room for, which is at least one byte; returns as {@link UnixSocket#receive}. */
+    /**
+     * Reads from a socket into the free space, which must not be empty. Returns the result of {@link
+     * UnixSocket#receive}.
+     */
     long receive(int fd) {
         if (start > 0) {
             bytes.putBytes(0, bytes, start, end - start);

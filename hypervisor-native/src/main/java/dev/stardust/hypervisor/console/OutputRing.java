@@ -40,9 +40,9 @@ final class OutputRing {
     }
 
     /**
-     * Sends what is there from a position on until the socket takes no more; what is gone already is skipped.
+     * Sends output from a position until the socket is full. Output that has been overwritten is skipped.
      *
-     * @return the position to go on from, or a negative error number
+     * @return the next position to send, or a negative errno
      */
     long send(int fd, long from) {
         long position = Math.max(from, start());

@@ -36,7 +36,7 @@ public final class ThreadedConsole implements ConsoleBackend {
     private volatile Runnable onInput = () -> {};
     private volatile boolean closed;
 
-    /** As {@link ConsoleServer}'s. */
+    /** Takes the same arguments as {@link ConsoleServer}. */
     public ThreadedConsole(Path path, ConsoleBackend log) {
         this.path = path;
         this.log = log;
@@ -175,7 +175,7 @@ public final class ThreadedConsole implements ConsoleBackend {
             } catch (InterruptedException ended) {
                 Thread.currentThread().interrupt();
             }
-            Threads.join(typing); // What it typed before it left still counts.
+            Threads.join(typing); // Input sent before the disconnect is still delivered.
             synchronized (this) {
                 clients.remove(this);
                 connection.close();

@@ -38,7 +38,7 @@ public final class DeadManTimer {
         id = event.getInt(SIGEVENT_BYTES);
     }
 
-    /** The time by its clock, the same in all processes. */
+    /** Returns the time on the timer's clock, which is the same for all processes. */
     public static long nowNs() {
         ByteBuffer time = struct(TIMESPEC_BYTES);
         Libc.check(Libc.C.syscall(CLOCK_GETTIME, CLOCK_BOOTTIME, Libc.address(time), 0, 0, 0, 0), "clock_gettime");

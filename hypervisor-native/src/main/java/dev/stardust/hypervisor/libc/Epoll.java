@@ -9,16 +9,16 @@ public final class Epoll implements AutoCloseable {
     /** Conditions of a descriptor: there is something to read. */
     public static final int IN = 1;
 
-    /** It takes what is written. */
+    /** The descriptor is writable. */
     public static final int OUT = 4;
 
     /** It failed; always watched. */
     public static final int ERR = 8;
 
-    /** The other side is gone altogether; always watched. */
+    /** The peer has disconnected. Always watched. */
     public static final int HUP = 0x10;
 
-    /** The other side writes no more. */
+    /** The peer has shut down its sending direction. */
     public static final int RDHUP = 0x2000;
 
     private static final int EPOLL_CLOEXEC = 02000000;
@@ -60,7 +60,7 @@ public final class Epoll implements AutoCloseable {
         add(watched, token, IN | EPOLLET);
     }
 
-    /** Reports {@code token} each time that a stream socket can be read or written again, or its other side goes. */
+    /** Reports {@code token} each time a stream socket becomes readable or writable, or its peer disconnects. */
     public void addSocket(int watched, long token) {
         add(watched, token, IN | OUT | RDHUP | EPOLLET);
     }
@@ -79,7 +79,7 @@ public final class Epoll implements AutoCloseable {
         }
     }
 
-    /** Reports the descriptor no more; closing it does the same. */
+    /** Stops watching a descriptor. Closing the descriptor has the same effect. */
     public void remove(int watched) {
         Libc.check(Libc.C.epoll_ctl(fd, EPOLL_CTL_DEL, watched, 0), "epoll_ctl del");
     }

@@ -18,7 +18,7 @@ public enum HostSystem {
     /** Whether it is Linux. */
     public static final boolean IS_LINUX = HERE == LINUX;
 
-    /** By the start of Java's name for it; {@link SelfTest} refuses those that are none of the three. */
+    /** Returns the system for Java's {@code os.name}. Unknown names map to Linux, and {@link SelfTest} rejects them. */
     public static HostSystem named(String name) {
         String lower = name.toLowerCase(Locale.ROOT);
         return lower.startsWith("mac") ? MACOS : lower.startsWith("windows") ? WINDOWS : LINUX;
@@ -29,7 +29,7 @@ public enum HostSystem {
         return what + " requires a Linux host (see docs/guides/platforms.md)";
     }
 
-    /** The C library, whose numbers and structures are taken for Linux's. */
+    /** Loads the C library. The bindings assume Linux's constants and structures, so other systems are refused. */
     public static <T> T libc(Class<T> bindings) {
         if (!IS_LINUX) {
             throw new UnsatisfiedLinkError(needsLinux("this"));

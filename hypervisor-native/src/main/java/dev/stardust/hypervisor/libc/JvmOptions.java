@@ -5,7 +5,7 @@ import java.util.List;
 
 /** Provides the command-line options that a JVM needs to call native functions and use off-heap memory. */
 public final class JvmOptions {
-    /** From this version on a JVM warns of both unless it is told that it may. */
+    /** From this Java version on, the JVM warns about native and unsafe memory access unless they are enabled. */
     private static final int WARNS_FROM = 24;
 
     private JvmOptions() {}

@@ -37,7 +37,10 @@ final class LinuxFacts implements HostFacts {
         }
     }
 
-    /** Clock ticks from the boot. A killed process is not dead before its last thread is: a vCPU may still be on its way out of the guest. */
+    /**
+     * Returns clock ticks since boot. A killed process counts as alive until its last thread exits, because a vCPU may
+     * still be leaving the guest.
+     */
     @Override
     public OptionalLong startOf(long pid) {
         String stat;

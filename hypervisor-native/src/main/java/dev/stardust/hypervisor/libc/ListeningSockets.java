@@ -19,7 +19,7 @@ public final class ListeningSockets {
 
     private ListeningSockets() {}
 
-    /** Whether one that was made in this thread's network namespace listens, bound by just that path. */
+    /** Returns whether a socket in this thread's network namespace is listening on exactly this path. */
     public static boolean has(Path socket) {
         return inTable(Path.of("/proc/thread-self/net/unix"), socket);
     }
@@ -40,7 +40,7 @@ public final class ListeningSockets {
                     .anyMatch(row ->
                             row.length > PATH && row[FLAGS].equals(ACCEPTS) && row[PATH].equals(socket.toString()));
         } catch (IOException e) {
-            return true; // Where /proc hides the table the file is all there is to go by.
+            return true; // If /proc hides the table, rely on the socket file alone.
         }
     }
 }

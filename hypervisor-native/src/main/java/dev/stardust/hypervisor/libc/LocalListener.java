@@ -5,7 +5,9 @@ import java.nio.file.Path;
 
 /** A listening Unix socket that only this user can access. Its connections use blocking I/O. */
 public interface LocalListener extends AutoCloseable {
-    /** Listens there in the way of this host; a socket that a dead process left is replaced, one in use is refused. */
+    /**
+     * Listens on a path with the implementation for this host. A stale socket is replaced, and one in use is refused.
+     */
     static LocalListener at(Path path, int backlog) {
         return HostSystem.IS_LINUX ? new LinuxListener(path, backlog) : new JavaListener(path, backlog);
     }
@@ -16,10 +18,10 @@ public interface LocalListener extends AutoCloseable {
      */
     Connection accept(int timeoutMs) throws IOException;
 
-    /** Ends the wait of {@link #accept}, or else the next one, so that this can be closed. */
+    /** Unblocks the current or next {@link #accept}, so that the listener can be closed. */
     void wake();
 
-    /** Listens no more; the socket's file stays. */
+    /** Stops listening. The socket file remains. */
     @Override
     void close();
 

@@ -22,7 +22,7 @@ public final class MappedMemory implements AutoCloseable {
     private final long length;
     private boolean closed;
 
-    /** What the JVM gave for it where there is no mmap, else 0. */
+    /** The JVM allocation on systems without mmap, otherwise 0. */
     private long allocation;
 
     private MappedMemory(long address, long length) {
@@ -30,7 +30,7 @@ public final class MappedMemory implements AutoCloseable {
         this.length = length;
     }
 
-    /** Zeroed memory of this process alone. */
+    /** Maps zeroed private memory. */
     public static MappedMemory anonymous(long length) {
         if (!HostSystem.IS_LINUX) {
             return allocated(length);
@@ -46,17 +46,17 @@ public final class MappedMemory implements AutoCloseable {
         return memory;
     }
 
-    /** A file's bytes, written through to it. */
+    /** Maps a file as shared and writable. */
     public static MappedMemory shared(int fd, long length) {
         return map(length, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     }
 
-    /** A file's bytes, read only, shared with all who map them. */
+    /** Maps a file as shared and read-only. */
     public static MappedMemory readOnly(int fd, long length) {
         return map(length, PROT_READ, MAP_SHARED, fd, 0);
     }
 
-    /** A file's bytes, copied page by page when written; the file does not change. */
+    /** Maps a file copy-on-write. */
     public static MappedMemory copyOnWrite(int fd, long length) {
         return map(length, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_NORESERVE, fd, 0);
     }
@@ -66,12 +66,12 @@ public final class MappedMemory implements AutoCloseable {
         return map(length, PROT_READ, MAP_SHARED, fd, offset);
     }
 
-    /** Addresses that nothing may touch until a part of them is mapped over. */
+    /** Reserves inaccessible address space, for later overlays. */
     public static MappedMemory reserved(long length) {
         return map(length, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     }
 
-    /** Puts a file's bytes, written through to it, in the place of a part of this; they go when this is closed. */
+    /** Replaces part of this mapping with a shared mapping of a file. It is unmapped when this mapping is closed. */
     public void overlayShared(long at, long length, int fd) {
         overlay(at, length, MAP_SHARED, fd);
     }
@@ -81,7 +81,7 @@ public final class MappedMemory implements AutoCloseable {
         overlay(at, length, MAP_PRIVATE | MAP_NORESERVE, fd);
     }
 
-    /** Puts zeroed memory of this process alone in the place of a part of this, whatever was there. */
+    /** Replaces part of this mapping with zeroed private memory. */
     public void overlayAnonymous(long at, long length) {
         overlay(at, length, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1);
     }
@@ -91,7 +91,7 @@ public final class MappedMemory implements AutoCloseable {
         mmap(address + at, bytes, PROT_READ | PROT_WRITE, flags | MAP_FIXED, fd, 0);
     }
 
-    /** Gives back the memory of a part that is of this process alone; anonymous memory reads as zeros afterwards. */
+    /** Frees the private pages of a range. Anonymous memory reads as zeros afterwards. */
     public void drop(long at, long bytes) {
         checkPart(at, bytes);
         Libc.check(Libc.C.madvise(address + at, bytes, MADV_DONTNEED), "madvise");

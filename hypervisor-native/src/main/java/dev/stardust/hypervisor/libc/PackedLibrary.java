@@ -12,10 +12,10 @@ public final class PackedLibrary {
     private PackedLibrary() {}
 
     /**
-     * Unpacks it into a private temp folder, loads it and removes the file again.
+     * Extracts the library to a private temporary directory, loads it and deletes the file.
      *
-     * @param resource as {@code functions} finds it
-     * @param firstCall jnr-ffi maps a library only then
+     * @param resource the resource name, relative to {@code functions}
+     * @param firstCall a call into the library, needed because jnr-ffi loads it lazily
      */
     public static <T> T load(Class<T> functions, String resource, Consumer<T> firstCall) throws IOException {
         Path folder = Files.createTempDirectory("stardust-library-");

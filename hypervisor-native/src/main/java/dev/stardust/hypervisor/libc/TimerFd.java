@@ -28,8 +28,8 @@ public final class TimerFd implements AutoCloseable {
     }
 
     /**
-     * Goes off once, that many nanoseconds from now, at least one, and not when it was to go off before. One thread at a
-     * time. Allocates nothing.
+     * Sets the timer to fire once after a positive delay, replacing any earlier setting. Not thread-safe. Does not
+     * allocate.
      */
     public void set(long delayNs) {
         if (delayNs <= 0) {

@@ -73,7 +73,7 @@ public final class UnixSocket {
         }
     }
 
-    /** A file that is no socket refuses connections as well, and is none of ours to remove. */
+    /** Checks the file type first, because a regular file also refuses connections and must not be deleted. */
     private static boolean isStale(Path path, UnixAddress address) throws IOException {
         BasicFileAttributes found = Files.readAttributes(path, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
         if (!found.isOther()) {
@@ -96,12 +96,12 @@ public final class UnixSocket {
         return fd < 0 ? -Libc.errno() : fd;
     }
 
-    /** Has calls on a connection wait from now on; {@link #endReading} and {@link #endWriting} end the wait. */
+    /** Switches a connection to blocking mode. {@link #endReading} and {@link #endWriting} unblock pending calls. */
     public static void makeBlocking(int fd) {
         Libc.check(Libc.C.fcntl(fd, F_SETFL, 0), "fcntl of a socket");
     }
 
-    /** A connection's descriptor, or a negative error number: EAGAIN when whoever listens there does not keep up. */
+    /** Returns the connected descriptor, or a negative errno. EAGAIN means that the listener's backlog is full. */
     public static int connect(UnixAddress address) {
         int fd = open();
         if (fd < 0) {
@@ -152,7 +152,10 @@ public final class UnixSocket {
         Libc.C.shutdown(fd, SHUT_RD);
     }
 
-    /** The descriptor that comes with the next {@code length} bytes, close-on-exec, or -1 if there are not both. */
+    /**
+     * Receives {@code length} bytes and a close-on-exec file descriptor. Returns the descriptor, or -1 if either is
+     * missing.
+     */
     public static int receiveFile(int fd, long address, int length) {
         ByteBuffer envelope =
                 ByteBuffer.allocateDirect(CONTROL_AT + CONTROL_BYTES).order(ByteOrder.LITTLE_ENDIAN);

@@ -36,9 +36,9 @@ final class Handshake {
     private boolean served;
 
     /**
-     * A handshake that is about to begin.
+     * Prepares a handshake.
      *
-     * @param onAgreed hears what was agreed before the client does
+     * @param onAgreed receives the result before the final reply is sent
      */
     Handshake(SocketInput input, SocketOutput output, List<NbdExport> exports, Consumer<Agreed> onAgreed) {
         this.input = input;
@@ -47,7 +47,7 @@ final class Handshake {
         this.onAgreed = onAgreed;
     }
 
-    /** Whether a disk was agreed on, and the client awaits to be served. */
+    /** Runs the handshake. Returns whether the client selected a disk. */
     boolean run() {
         boolean goesOn = greet();
         while (goesOn) {
@@ -98,7 +98,7 @@ final class Handshake {
         };
     }
 
-    /** There is no way to refuse here but to hang up. */
+    /** This option has no error reply, so an unknown name closes the connection. */
     private boolean exportName(String name) {
         Optional<NbdExport> export = find(name);
         if (export.isEmpty()) {

@@ -26,7 +26,9 @@ final class NbdConnection {
     private final SocketInput input;
     private final SocketOutput output;
 
-    /** Held by the thread whose turn it is. A monitor, since waiting for one allocates nothing. */
+    /**
+     * Held by the thread that reads the next request. It is a monitor, because waiting for a monitor does not allocate.
+     */
     private final Object turn = new Object();
 
     private final AtomicInteger waiting = new AtomicInteger();
@@ -44,7 +46,7 @@ final class NbdConnection {
 
     private boolean closed;
 
-    /** Takes over a connection whose calls wait. */
+    /** Takes ownership of a blocking connection. */
     NbdConnection(NbdServer server, int number, LocalListener.Connection socket) {
         this.server = server;
         this.number = number;
@@ -68,7 +70,7 @@ final class NbdConnection {
         try {
             thread.start();
         } catch (OutOfMemoryError e) {
-            // There are as many as the system allows: those that run serve.
+            // The system's thread limit is reached. The existing threads keep serving.
             LOG.warn("cannot start another thread for an NBD client of {}: {}", server.path(), e.getMessage());
             threadEnded();
         }
@@ -137,17 +139,17 @@ final class NbdConnection {
         }
     }
 
-    /** Whether its handshake is not over, that long after it came. */
+    /** Returns whether the handshake has exceeded its time limit. */
     boolean isLate(long nowNanos, long limitNanos) {
         return agreed == null && nowNanos - sinceNanos > limitNanos;
     }
 
-    /** Whether its handshake is not over. */
+    /** Returns whether the handshake is in progress. */
     boolean isShaking() {
         return agreed == null;
     }
 
-    /** Whether it is being waited for to take an answer. */
+    /** Returns whether a reply is being sent. */
     boolean isSending() {
         return output.isSending();
     }

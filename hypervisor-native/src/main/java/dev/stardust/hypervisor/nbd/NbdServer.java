@@ -188,7 +188,10 @@ public final class NbdServer implements AutoCloseable {
         gate.release();
     }
 
-    /** Returns when there was a client that has chosen a disk, and none is left; or when the server is closed. */
+    /**
+     * Waits until at least one client has selected a disk and all such clients have disconnected, or until the server
+     * is closed.
+     */
     public synchronized void awaitLastClient() throws InterruptedException {
         while (!closed && !(wasUsed && connections.stream().allMatch(NbdConnection::isShaking))) {
             wait();
@@ -199,7 +202,7 @@ public final class NbdServer implements AutoCloseable {
         connections.stream().filter(c -> !onlySending || c.isSending()).forEach(NbdConnection::hangUp);
     }
 
-    /** Answers what is under way, hangs up and removes the socket. The disks stay open. */
+    /** Completes in-flight requests, disconnects the clients and removes the socket. The disks stay open. */
     @Override
     public void close() {
         synchronized (this) {

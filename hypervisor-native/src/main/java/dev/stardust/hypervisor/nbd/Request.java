@@ -50,7 +50,7 @@ final class Request {
         return length;
     }
 
-    /** Why it cannot be served, or 0. A range that is found good lies inside of the export. */
+    /** Validates the request. Returns an NBD error code, or 0 if it is valid and within the export. */
     int check(Agreed agreed) {
         if ((flags & ~allowedFlags()) != 0) {
             return Nbd.EINVAL;

@@ -38,7 +38,7 @@ final class RequestGate {
         }
     }
 
-    /** Holds new requests; whether none is under way any more within that time. */
+    /** Blocks new requests. Returns whether all in-flight requests finished within the timeout. */
     synchronized boolean hold(long timeoutMs) {
         held = true;
         boolean interrupted = false;

@@ -50,7 +50,7 @@ final class RequestServer implements AutoCloseable {
         gate = server.gate();
     }
 
-    /** Takes in a request, with what is to be written; false when the client has no more, or is to be served no more. */
+    /** Reads a request and its write data. Returns false if the connection is finished. */
     boolean receive() {
         if (!input.await(Request.SIZE)) {
             return false;
@@ -92,7 +92,9 @@ final class RequestServer implements AutoCloseable {
         return all;
     }
 
-    /** Writes what does not fit into a transfer as it comes. Others of the client's requests wait meanwhile. */
+    /**
+     * Writes a request that exceeds one buffer piece by piece, as its data arrives. The client's other requests wait.
+     */
     private boolean writeByPieces() {
         for (long done = 0; done < request.length(); done += Transfer.DATA_BYTES) {
             int length = (int) Math.min(Transfer.DATA_BYTES, request.length() - done);
@@ -122,7 +124,7 @@ final class RequestServer implements AutoCloseable {
         }
     }
 
-    /** Does what was received and answers it; false when the client is gone or to be served no more. */
+    /** Executes the received request and replies. Returns false if the connection is finished. */
     boolean serve() {
         try {
             if (!gate.enter()) {
@@ -159,7 +161,7 @@ final class RequestServer implements AutoCloseable {
         return output.send(memory.address(), Reply.SIMPLE_BYTES);
     }
 
-    /** What makes changes, or makes them durable; an error or 0. */
+    /** Executes a write, trim or flush request. Returns an NBD error code or 0. */
     private int change() {
         try {
             long length = request.length();
@@ -201,14 +203,14 @@ final class RequestServer implements AutoCloseable {
         }
     }
 
-    /** Nothing of a read-only disk waits to be made durable. */
+    /** A read-only disk has nothing to flush. */
     private void flush() throws IOException {
         if (!agreed.export().readOnly()) {
             backend.flush();
         }
     }
 
-    /** An error after the first piece can only be told by hanging up. */
+    /** An error after the first piece can be reported only by closing the connection. */
     private boolean readSimple() {
         int first = (int) Math.min(Transfer.DATA_BYTES, request.length());
         if (error == 0 && first > 0) {
@@ -287,7 +289,7 @@ final class RequestServer implements AutoCloseable {
         return output.send(transfer.address(at), Reply.CHUNK_BYTES + payload);
     }
 
-    /** Writes extents from the request's offset on behind the context's id; neighbours that are alike are one. */
+    /** Writes the extents from the request's offset after the context id, merging adjacent extents of the same kind. */
     private int putExtents(int limit) throws IOException {
         UnsafeBuffer to = transfer.buffer();
         int count = 0;

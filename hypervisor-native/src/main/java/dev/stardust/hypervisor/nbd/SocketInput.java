@@ -23,7 +23,10 @@ final class SocketInput implements AutoCloseable {
         this.socket = socket;
     }
 
-    /** Waits until that many bytes are at hand, at most {@link #CAPACITY}; false when the client sends no more. */
+    /**
+     * Waits until {@code length} bytes, at most {@link #CAPACITY}, are buffered. Returns false at the end of the
+     * stream.
+     */
     boolean await(int length) {
         if (end - at < length && at > 0) {
             buffer.putBytes(0, buffer, at, end - at);
@@ -62,7 +65,7 @@ final class SocketInput implements AutoCloseable {
         return bytes;
     }
 
-    /** Fills memory with what comes next; false when the client sends no more before. */
+    /** Reads exactly {@code length} bytes into native memory. Returns false if the stream ends first. */
     boolean read(long address, int length) {
         int done = Math.min(length, end - at);
         UnsafeApi.copyMemory(memory.address() + take(done), address, done);
@@ -76,7 +79,7 @@ final class SocketInput implements AutoCloseable {
         return true;
     }
 
-    /** Throws away what comes next; false when the client sends no more before. */
+    /** Skips {@code length} bytes. Returns false if the stream ends first. */
     boolean skip(long length) {
         long left = length;
         while (left > 0) {

@@ -42,7 +42,7 @@ final class SocketOutput {
         }
     }
 
-    /** Whether the client is being waited for to take what is sent. */
+    /** Returns whether a send is in progress. */
     boolean isSending() {
         return sending;
     }

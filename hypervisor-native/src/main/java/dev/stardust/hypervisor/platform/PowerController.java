@@ -34,7 +34,7 @@ public final class PowerController implements BusDevice {
     /** What resets when it is written to the reset register. */
     public static final int RESET_VALUE = 1;
 
-    /** Event: somebody asks the guest to shut down. */
+    /** The event bit for a power button press. */
     public static final int POWER_BUTTON = 1;
 
     /** Bytes of {@link #save}. */
@@ -95,7 +95,7 @@ public final class PowerController implements BusDevice {
         tell();
     }
 
-    /** An edge each time: one that comes before the guest listens is lost, the next must not be. */
+    /** Raises a new edge each time, because an edge is lost if the guest is not listening yet. */
     private void tell() {
         line.set(true);
         line.set(false);
@@ -109,9 +109,9 @@ public final class PowerController implements BusDevice {
     }
 
     /**
-     * Puts a saved state back, after that of the interrupt controllers, and tells the guest again of what is pending.
+     * Restores a saved state and signals pending events again. Restore the interrupt controllers first.
      *
-     * @throws IllegalArgumentException if the state cannot be one of {@link #save()}
+     * @throws IllegalArgumentException if the state is invalid
      */
     public void restore(DirectBuffer state) {
         int events = state.capacity() == STATE_SIZE ? state.getInt(0, ByteOrder.LITTLE_ENDIAN) : -1;

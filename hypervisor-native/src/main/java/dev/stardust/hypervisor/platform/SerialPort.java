@@ -82,7 +82,7 @@ public final class SerialPort implements BusDevice {
         host.onInput(this::fetch);
     }
 
-    /** Fetches what was typed, as far as there is room. */
+    /** Moves console input into the FIFO while it has space. */
     private synchronized void fetch() {
         int room = capacity() - fifoCount;
         if (room > 0 && !paused && (mcr & MCR_LOOP) == 0) {
@@ -94,12 +94,12 @@ public final class SerialPort implements BusDevice {
         updateLine();
     }
 
-    /** Fetches nothing that is typed, so that the state can be saved; what the guest does is still done. */
+    /** Stops reading console input, so that the state can be saved. Guest accesses are still handled. */
     public synchronized void pause() {
         paused = true;
     }
 
-    /** Fetches what was typed, also meanwhile. */
+    /** Resumes reading console input, including input that arrived during the pause. */
     public synchronized void resume() {
         paused = false;
         fetch();
@@ -286,10 +286,10 @@ public final class SerialPort implements BusDevice {
     }
 
     /**
-     * Puts a saved state back, after that of the interrupt controllers: a line that was up is raised again, since they
-     * do not keep their inputs.
+     * Restores a saved state. Restore the interrupt controllers first. A raised line is raised again, because the
+     * controllers do not save their inputs.
      *
-     * @throws IllegalArgumentException if the state cannot be one of {@link #save()}
+     * @throws IllegalArgumentException if the state is invalid
      */
     public synchronized void restore(DirectBuffer state) {
         if (state.capacity() != STATE_SIZE || state.getByte(8) < 0 || state.getByte(8) > FIFO_SIZE) {

@@ -11,7 +11,7 @@ public final class RateLimiter {
     private TokenBucket bytes;
     private TokenBucket operations;
 
-    /** Whether there is nothing to ask the clock for. */
+    /** True if no limit applies, so the clock need not be read. */
     private boolean unlimited;
 
     /**
@@ -24,7 +24,7 @@ public final class RateLimiter {
         set(limit);
     }
 
-    /** Puts another limit into force, with full buckets; who waits under the old one should ask again. */
+    /** Replaces the limit and refills the buckets. Throttled callers should retry. */
     public synchronized void set(RateLimit limit) {
         long nowNs = clockNs.getAsLong();
         bytes = new TokenBucket(limit.bytes(), nowNs);
@@ -33,10 +33,11 @@ public final class RateLimiter {
     }
 
     /**
-     * Takes the tokens of one operation.
+     * Takes the tokens for one operation.
      *
-     * @param operationBytes bytes that it moves, 0 or more
-     * @return 0 if they were taken; otherwise none was, and it is worth asking again after that many nanoseconds
+     * @param operationBytes the bytes that the operation transfers, 0 or more
+     * @return 0 on success; otherwise no tokens were taken, and the result is the nanoseconds to wait before
+     *     retrying
      */
     public synchronized long take(long operationBytes) {
         if (unlimited) {

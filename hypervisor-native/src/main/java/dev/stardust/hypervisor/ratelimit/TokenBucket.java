@@ -8,7 +8,7 @@ package dev.stardust.hypervisor.ratelimit;
 final class TokenBucket {
     private static final long SECOND_NS = 1_000_000_000;
 
-    /** Nobody waits longer for what they took, whatever they took. */
+    /** The maximum debt that one request can cause. */
     private static final long MAX_COST_NS = Rate.DAY_SECONDS * SECOND_NS;
 
     private final Rate rate;

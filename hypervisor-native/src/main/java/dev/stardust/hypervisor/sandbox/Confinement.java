@@ -22,13 +22,13 @@ public final class Confinement {
     }
 
     /**
-     * Does something on a thread of its own, which has no capabilities left and reaches the files given only. What it
-     * starts inherits that; this process keeps its rights. A kernel without Landlock restricts no files: that is logged
-     * once.
+     * Runs an action on a new thread that has no capabilities and can access only the given files. Processes that it
+     * starts inherit these restrictions, and the rest of this process is unaffected. Without Landlock support, files
+     * are not restricted, which is logged once.
      *
-     * <p>Threads that Java makes meanwhile inherit it too. After {@code ProcessBuilder.start} that is the thread that
-     * waits for the process: let nobody ask for {@code onExit} of one started here, since that may make a thread of the
-     * common pool from it.
+     * <p>Java threads that the action creates inherit the restrictions too, including the reaper thread of {@code
+     * ProcessBuilder.start}. Do not call {@code onExit} on a process started here, because the reaper thread could then
+     * create a restricted thread in the common pool.
      */
     public static <T> T run(Landlock files, Work<T> work) throws IOException {
         Task<T> task = new Task<>(files, work);
@@ -49,8 +49,8 @@ public final class Confinement {
     }
 
     /**
-     * Takes all capabilities and all files but the given ones from the calling thread, for good, and from what it starts.
-     * What is restricted already is restricted further.
+     * Permanently drops the calling thread's capabilities and limits it to the given files. Its children inherit this.
+     * Restrictions add to existing ones.
      */
     public static void restrictThread(Landlock files) {
         Privileges.drop();

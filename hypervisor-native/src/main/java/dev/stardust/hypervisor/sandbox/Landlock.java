@@ -25,7 +25,7 @@ import java.util.List;
  * chdir, UDP, Unix sockets in the file system or open descriptors.
  */
 public final class Landlock {
-    /** From that version on it knows TCP ports. */
+    /** The first ABI version that can restrict TCP ports. */
     private static final int NET_ABI = 4;
 
     private static final long READ = LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_READ_DIR;
@@ -37,7 +37,7 @@ public final class Landlock {
             | LANDLOCK_ACCESS_FS_REMOVE_DIR
             | LANDLOCK_ACCESS_FS_MAKE_SOCK;
 
-    /** Rights that a rule for something else than a folder may hold. */
+    /** The rights that are valid in a rule for a non-directory. */
     private static final long OF_FILES = LANDLOCK_ACCESS_FS_EXECUTE
             | LANDLOCK_ACCESS_FS_WRITE_FILE
             | LANDLOCK_ACCESS_FS_READ_FILE
@@ -52,40 +52,43 @@ public final class Landlock {
 
     private record Rule(Path path, long rights) {}
 
-    /** Lets this TCP port be listened at. */
+    /** Allows listening on this TCP port. */
     public Landlock listen(int port) {
         ports.add(port);
         return this;
     }
 
-    /** Lets all TCP ports be listened at: for a process whose children get narrower rules. */
+    /** Allows listening on all TCP ports, for a process whose children get narrower rules. */
     public Landlock listenAnywhere() {
         listensAnywhere = true;
         return this;
     }
 
-    /** Lets connections be made to all TCP ports. */
+    /** Allows connecting to all TCP ports. */
     public Landlock connect() {
         connects = true;
         return this;
     }
 
-    /** Lets this be read: a file, or a folder and all below it. What is not there is left out, here and below. */
+    /** Allows reading a file or a directory tree. This method and those below ignore paths that do not exist. */
     public Landlock read(Path path) {
         return rule(path, READ);
     }
 
-    /** Lets a program, or all below a folder, be read and executed. */
+    /** Allows reading and executing a program or a directory tree. */
     public Landlock execute(Path path) {
         return rule(path, READ | LANDLOCK_ACCESS_FS_EXECUTE);
     }
 
-    /** Lets all be done with a file or below a folder but: execute, link, move to another folder, make devices. */
+    /**
+     * Allows all access to a file or directory tree, except executing, linking, moving to another directory and
+     * creating devices.
+     */
     public Landlock write(Path path) {
         return rule(path, READ | CHANGE);
     }
 
-    /** Lets a device be read, written and controlled by ioctl. */
+    /** Allows reading, writing and ioctls on a device. */
     public Landlock device(Path path) {
         return rule(path, READ | LANDLOCK_ACCESS_FS_WRITE_FILE | LANDLOCK_ACCESS_FS_IOCTL_DEV);
     }
@@ -97,7 +100,7 @@ public final class Landlock {
         return this;
     }
 
-    /** Version of what this kernel's Landlock can do; 0 when it has none, or it is switched off. */
+    /** Returns the kernel's Landlock ABI version, or 0 if Landlock is missing or disabled. */
     public static int abi() {
         long abi = Libc.C.syscall(
                 Syscall.LANDLOCK_CREATE_RULESET.number(), 0, 0, LANDLOCK_CREATE_RULESET_VERSION, 0, 0, 0);

@@ -18,8 +18,8 @@ final class Privileges {
     private Privileges() {}
 
     /**
-     * Takes every capability from the calling thread, and the chance to get one from a program that it, or what comes
-     * from it, executes. Its user stays the same.
+     * Drops all capabilities of the calling thread and prevents it and its children from gaining any through exec. The
+     * user id does not change.
      */
     static void drop() {
         Libc.check(Libc.C.prctl((int) PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), "setting no_new_privs");
@@ -39,7 +39,7 @@ final class Privileges {
         }
     }
 
-    /** From 0 up to the first that the kernel does not know. Without CAP_SETPCAP there is nothing to be gained. */
+    /** Drops capabilities from 0 until the kernel rejects the number. EPERM, for lack of CAP_SETPCAP, is accepted. */
     private static void dropBounds() {
         for (int capability = 0; Libc.C.prctl((int) PR_CAPBSET_DROP, capability, 0, 0, 0) == 0; capability++) {}
         if (Libc.errno() != Errno.EINVAL && Libc.errno() != Errno.EPERM) {

@@ -32,7 +32,7 @@ public final class DescriptorChain {
         writableBytes = 0;
     }
 
-    /** Appends a buffer; the caller has seen to it that there is room. */
+    /** Appends a buffer. The caller has checked the capacity. */
     void add(long address, long length, boolean writable) {
         if (!memory.contains(address, length)) {
             throw new VirtioFaultException("a descriptor points to guest address 0x" + Long.toHexString(address)
@@ -92,9 +92,9 @@ public final class DescriptorChain {
     }
 
     /**
-     * Copies the first bytes of the readable part, wherever the driver cut it.
+     * Copies the first bytes of the readable part, across buffer boundaries.
      *
-     * @throws VirtioFaultException if it has fewer
+     * @throws VirtioFaultException if the readable part is shorter
      */
     public void readFirst(MutableDirectBuffer into, int length) {
         if (readableBytes < length) {

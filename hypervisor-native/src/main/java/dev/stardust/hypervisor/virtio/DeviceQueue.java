@@ -22,14 +22,14 @@ public interface DeviceQueue {
     void undo(int count);
 
     /**
-     * Answers a request.
+     * Completes a request.
      *
-     * @param chain what {@link #next} gave last
-     * @param writtenBytes bytes written into its writable part, counted from its start
+     * @param chain the last result of {@link #next}
+     * @param writtenBytes the bytes written at the start of its writable part
      */
     void used(DescriptorChain chain, long writtenBytes);
 
-    /** Shows all answers to the driver; it is interrupted, if it wants to be, when serving ends. */
+    /** Makes all completions visible to the driver. If the driver wants an interrupt, it gets one when serving ends. */
     void publish();
 
     /**

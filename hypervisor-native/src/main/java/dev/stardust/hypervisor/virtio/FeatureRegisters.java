@@ -45,7 +45,7 @@ final class FeatureRegisters {
         }
     }
 
-    /** Whether a driver that uses these can be served: nothing that was not offered, and the modern interface. */
+    /** Returns whether the driver's features are valid: all were offered, and they include the modern interface. */
     boolean acceptable() {
         return (driver & ~offered) == 0 && (driver & VirtioFeatures.VERSION_1) != 0;
     }

@@ -42,7 +42,10 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
     private final ServedQueue[] served;
     private final List<Wakeup> wakeups;
 
-    /** Held while requests are served and while what they depend on changes. Fair, so that serving leaves a gap. */
+    /**
+     * Held while serving requests and while changing the state that they depend on. It is fair, so that serving cannot
+     * starve other threads.
+     */
     private final ReentrantLock lock = new ReentrantLock(true);
 
     private final FeatureRegisters features;
@@ -56,10 +59,10 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
     private int queueSel;
 
     /**
-     * Makes one as it is after power-on.
+     * Creates a transport in its power-on state.
      *
-     * @param interrupt signalled when the driver is to look at the interrupt status; the caller closes it
-     * @param faults hears when the device had to stop
+     * @param interrupt signalled to interrupt the driver; the caller closes it
+     * @param faults notified when the device stops because of a fault
      */
     public MmioTransport(VirtioDevice device, GuestMemory memory, EventFd interrupt, FaultListener faults) {
         this.device = device;
@@ -114,7 +117,7 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
         }
     }
 
-    /** Whether {@link #notifyFd} is another process's to read. */
+    /** Returns whether another process reads {@link #notifyFd}. */
     boolean servedElsewhere() {
         return device.servedElsewhere();
     }
@@ -124,7 +127,7 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
         return wakeups;
     }
 
-    /** The number of the device's kind, section 5. */
+    /** Returns the virtio device id (section 5). */
     public int deviceId() {
         return device.deviceId();
     }
@@ -134,12 +137,12 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
         return status.has(NEEDS_RESET);
     }
 
-    /** How often its driver broke the rules. */
+    /** Returns the number of protocol violations by the driver. */
     public long faults() {
         return faultCount.get();
     }
 
-    /** What its driver did last that it must not; empty if nothing. */
+    /** Returns the driver's most recent protocol violation, or an empty string. */
     public String lastFault() {
         return lastFault;
     }
@@ -262,7 +265,7 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
         }
     }
 
-    /** Status only grows until the driver writes zero; a step that is not allowed yet is not taken. */
+    /** Status bits are only added, until the driver writes zero. A bit that is not allowed yet is ignored. */
     private void writeStatus(int value) {
         if (value == 0) {
             reset();
@@ -465,7 +468,10 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
         }
     }
 
-    /** Waits for a request under way and frees the device and the notify descriptors. Detached from its worker before. */
+    /**
+     * Waits for an in-flight request, and closes the device and the notification descriptors. Detach the transport from
+     * its worker first.
+     */
     @Override
     public void close() {
         pause();

@@ -52,7 +52,7 @@ public final class QueueWorker implements AutoCloseable {
         return token;
     }
 
-    /** Serves a transport's queues no more; returns when none of its requests is under way. */
+    /** Stops serving a transport's queues and waits for its in-flight requests. */
     public synchronized void detach(MmioTransport transport) {
         Entry[] left = entries.clone();
         for (int token = 0; token < left.length; token++) {
@@ -79,8 +79,8 @@ public final class QueueWorker implements AutoCloseable {
             for (int i = 0; i < ready; i++) {
                 long token = epoll.token(i);
                 Entry[] now = entries;
-                // A token may be of a queue that was detached meanwhile, or of another that took its place since:
-                // serving a queue that was not notified does no harm.
+                // The token may belong to a queue that was detached or replaced since the event. Serving a queue
+                // spuriously is harmless.
                 if (token != WAKE && token < now.length && now[(int) token] != null) {
                     now[(int) token].transport.serve(now[(int) token].queue);
                 }

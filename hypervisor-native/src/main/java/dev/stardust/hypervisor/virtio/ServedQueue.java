@@ -8,7 +8,7 @@ import java.util.concurrent.locks.ReentrantLock;
  * lock.
  */
 final class ServedQueue implements DeviceQueue {
-    /** Most pieces of work in one turn, so that devices that share a worker get theirs. */
+    /** The maximum units of work per batch, so that devices that share a worker are served fairly. */
     private static final int BATCH = 32;
 
     private final VirtQueue queue;
@@ -19,11 +19,11 @@ final class ServedQueue implements DeviceQueue {
     private boolean published;
 
     /**
-     * Makes one.
+     * Creates the view of one queue.
      *
-     * @param notify signalled when the queue is to be served again
-     * @param chain where requests are put, shared by the transport's queues
-     * @param lock the transport's, on which others may be waiting
+     * @param notify signalled to serve the queue again
+     * @param chain the request buffer shared by the transport's queues
+     * @param lock the transport's lock, which other threads may be waiting for
      */
     ServedQueue(VirtQueue queue, EventFd notify, DescriptorChain chain, ReentrantLock lock) {
         this.queue = queue;

@@ -48,7 +48,7 @@ final class VirtQueue {
     private int nextUsed;
     private boolean indirectAllowed;
 
-    /** Whether both sides name the index at which they want to hear of the other, section 2.7.7 and 2.7.10. */
+    /** Whether notification suppression by event index is enabled (sections 2.7.7 and 2.7.10). */
     private boolean eventIndexes;
 
     /** The used index when the driver was last considered for an interrupt; unknown at first and after a restore. */
@@ -81,9 +81,9 @@ final class VirtQueue {
     }
 
     /**
-     * Takes the queue into use.
+     * Enables the queue.
      *
-     * @throws VirtioFaultException if its size or an address is not what the specification asks for
+     * @throws VirtioFaultException if its size or an address is invalid
      */
     void enable() {
         if (size <= 0 || size > maxSize || Integer.bitCount(size) != 1) {
@@ -105,7 +105,7 @@ final class VirtQueue {
         }
     }
 
-    /** Takes the queue out of use; it begins anew when it is enabled again. */
+    /** Disables the queue and resets its indexes. */
     void disable() {
         ready = false;
         beginAnew();
@@ -191,7 +191,7 @@ final class VirtQueue {
         }
     }
 
-    /** Takes the last {@code count} requests back as not taken. */
+    /** Puts the last {@code count} requests back into the queue. */
     void undo(int count) {
         nextAvailable = (nextAvailable - count) & INDEX_MASK;
     }
@@ -211,7 +211,8 @@ final class VirtQueue {
 
     /** Whether the driver wants to be interrupted for what was used since it was asked last. */
     boolean wantsInterrupt() {
-        // What the driver wants must be read after the used index was written, or both sides wait for each other.
+        // Read the driver's interrupt preference after writing the used index. Otherwise both sides could wait for each
+        // other.
         UnsafeApi.fullFence();
         if (!eventIndexes) {
             return (memory.getU16(driver) & AVAILABLE_NO_INTERRUPT) == 0;
@@ -240,7 +241,7 @@ final class VirtQueue {
         eventIndexes = (features & VirtioFeatures.RING_EVENT_IDX) != 0;
     }
 
-    /** The same for another process that serves it. */
+    /** Describes this queue for another process that serves it. */
     RemoteQueue remote(EventFd notified) {
         return new RemoteQueue(size, descriptors, driver, device, notified);
     }

@@ -42,14 +42,14 @@ public interface VirtioDevice extends AutoCloseable {
      */
     default void attach(DeviceHost host) {}
 
-    /** Descriptors of the device that make its queues worth serving, such as a network's; asked for once. */
+    /** Returns the descriptors, such as a network socket, whose readability triggers serving a queue. Called once. */
     default List<Wakeup> wakeups() {
         return List.of();
     }
 
     /**
-     * Whether another process serves its queues, which hears by itself what the driver makes available. {@link #serve} is called for
-     * the device's {@link #wakeups} alone then.
+     * Returns whether another process serves the queues and receives the driver's notifications. If so, {@link #serve}
+     * is called only for the device's {@link #wakeups}.
      */
     default boolean servedElsewhere() {
         return false;
@@ -58,7 +58,7 @@ public interface VirtioDevice extends AutoCloseable {
     /** The driver is ready; it accepted these feature bits, all of which were offered. */
     void activate(long features);
 
-    /** Back to what it was after power-on. No request is under way. */
+    /** Resets the device to its power-on state. No request is in flight. */
     void reset();
 
     /**
@@ -84,16 +84,16 @@ public interface VirtioDevice extends AutoCloseable {
     byte[] save();
 
     /**
-     * Takes over a state that {@link #save} gave.
+     * Restores a state from {@link #save}.
      *
-     * @throws IllegalArgumentException telling why this device cannot go on from it
+     * @throws IllegalArgumentException if the state is invalid for this device
      */
     void restore(byte[] state);
 
-    /** What it counted since it was made; from any thread. */
+    /** Returns the device's metrics since its creation. Thread-safe. */
     DeviceMetrics metrics();
 
-    /** Frees what it holds; called by its transport when nothing is served any more, more than once is no error. */
+    /** Releases the device's resources. The transport calls this after serving has stopped. Idempotent. */
     @Override
     default void close() {}
 }

@@ -48,10 +48,10 @@ public final class BalloonDevice implements VirtioDevice {
     private boolean reportingAgreed;
 
     /**
-     * Makes one.
+     * Creates a balloon device.
      *
      * @param ramBytes the machine's RAM
-     * @throws IllegalArgumentException if the target is more than that
+     * @throws IllegalArgumentException if the target exceeds the RAM
      */
     public BalloonDevice(long ramBytes, BalloonSettings settings) {
         this.settings = settings;
@@ -66,9 +66,9 @@ public final class BalloonDevice implements VirtioDevice {
     }
 
     /**
-     * Asks the guest to give that much up in all, which it does as it can; from any thread, once there is a transport.
+     * Sets the total amount of memory that the guest should give up. Thread-safe once the device is attached.
      *
-     * @throws IllegalArgumentException if the machine does not have so much
+     * @throws IllegalArgumentException if the target exceeds the RAM
      */
     public void setTarget(long targetBytes) {
         config.setNumPages(pages(targetBytes));
@@ -91,7 +91,7 @@ public final class BalloonDevice implements VirtioDevice {
         return (int) pages;
     }
 
-    /** Asks the guest for its figures so often from now on, or never with 0; from any thread. */
+    /** Sets the interval for requesting guest statistics, or 0 for never. Thread-safe. */
     public void setStatsInterval(int intervalMs) {
         BalloonSettings.checkInterval(intervalMs);
         statsTimer.setInterval(intervalMs);
@@ -204,7 +204,7 @@ public final class BalloonDevice implements VirtioDevice {
         }
     }
 
-    /** Pages come back by being used; what the driver says of it only counts. */
+    /** Only counts deflated pages, because the host allocates them again on first access. */
     private void deflate(DeviceQueue requests) {
         for (DescriptorChain request = requests.next(); request != null; request = requests.next()) {
             metrics.deflated((request.readableBytes() / Integer.BYTES) << DirtyBitmap.PAGE_SHIFT);

@@ -9,10 +9,10 @@ import dev.stardust.hypervisor.virtio.DeviceQueue;
  * request completes, so restarting a request is safe.
  */
 abstract class GivenPages {
-    /** Works off the next range of the request at hand; false if nothing was left of it. */
+    /** Processes the next range of the current request. Returns false if none is left. */
     abstract boolean step(DescriptorChain request);
 
-    /** Forgets how far it came: the next request is another one. */
+    /** Resets the progress for a new request. */
     abstract void restart();
 
     final void serve(DeviceQueue requests) {

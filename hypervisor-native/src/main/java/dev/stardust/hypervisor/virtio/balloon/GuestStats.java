@@ -28,7 +28,7 @@ public record GuestStats(
         long cacheBytes,
         long hugePageAllocations,
         long hugePageFailures) {
-    /** In the place of a figure that the guest does not tell. */
+    /** The value of a statistic that the guest does not report. */
     public static final long NOT_TOLD = -1;
 
     /** Tags that are known: 0 to 9, in the order of the components. */

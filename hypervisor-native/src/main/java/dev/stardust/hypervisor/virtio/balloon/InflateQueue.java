@@ -47,7 +47,7 @@ final class InflateQueue extends GivenPages {
         long end = first + 1;
         done++;
         while (done < count && pages[done] <= end) {
-            end = pages[done] + 1L; // the same once more, or the next
+            end = pages[done] + 1L; // A duplicate or the next page.
             done++;
         }
         long bytes = (end - first) << DirtyBitmap.PAGE_SHIFT;

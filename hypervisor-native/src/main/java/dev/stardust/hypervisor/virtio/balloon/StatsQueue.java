@@ -42,7 +42,7 @@ final class StatsQueue {
         this.metrics = metrics;
     }
 
-    /** The driver is to tell its figures anew when the queue is served next. */
+    /** Requests new statistics the next time the queue is served. */
     void ask() {
         asked = true;
     }

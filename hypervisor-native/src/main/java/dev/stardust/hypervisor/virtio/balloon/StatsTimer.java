@@ -10,18 +10,18 @@ final class StatsTimer implements AutoCloseable {
     private long dueNs;
     private boolean closed;
 
-    /** Readable when it is time. */
+    /** Returns a descriptor that is readable when the interval has elapsed. */
     int fd() {
         return timer.fd();
     }
 
-    /** It is time each so many milliseconds from now on, never with 0. */
+    /** Restarts the timer with a new interval. 0 disables it. */
     synchronized void setInterval(int intervalMs) {
         intervalNs = TimeUnit.MILLISECONDS.toNanos(intervalMs);
         start();
     }
 
-    /** Whether it is time; once each time. Allocates nothing. */
+    /** Returns true once per elapsed interval. Does not allocate. */
     synchronized boolean isDue() {
         boolean due = intervalNs > 0 && System.nanoTime() - dueNs >= 0;
         if (due) {

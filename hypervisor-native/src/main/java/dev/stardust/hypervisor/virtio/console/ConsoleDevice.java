@@ -32,7 +32,7 @@ public final class ConsoleDevice implements VirtioDevice {
     static final int RECEIVE_QUEUE = 0;
     static final int TRANSMIT_QUEUE = 1;
 
-    /** Bytes of a request that are printed at most, the first ones: its buffers may overlap and be huge. */
+    /** The maximum bytes printed per request, because its buffers may overlap and be huge. */
     static final int MAX_REQUEST_BYTES = 1 << 20;
 
     private static final int QUEUES = 2;
@@ -60,10 +60,10 @@ public final class ConsoleDevice implements VirtioDevice {
     }
 
     /**
-     * Tells the guest the terminal's size, also the one that it had: Linux does not read it before it is told of a change.
-     * From any thread.
+     * Notifies the guest of the terminal size, even if it is unchanged, because Linux reads it only after a
+     * notification. Thread-safe.
      *
-     * @throws IllegalArgumentException if a side is not 1 to 65535
+     * @throws IllegalArgumentException if a dimension is not 1 to 65535
      */
     public void resize(int columns, int rows) {
         if (columns < 1 || columns > MAX_SIDE || rows < 1 || rows > MAX_SIDE) {
@@ -117,7 +117,7 @@ public final class ConsoleDevice implements VirtioDevice {
 
     @Override
     public void writeConfig(long offset, int width, long value) {
-        // What can be written, the emergency output, is not offered.
+        // The only writable field, emergency output, is not offered.
     }
 
     @Override
@@ -133,7 +133,7 @@ public final class ConsoleDevice implements VirtioDevice {
 
     @Override
     public void reset() {
-        // The size is the host's, what was typed waits for the next driver.
+        // The host owns the size, and pending input is kept for the next driver.
     }
 
     @Override

@@ -39,7 +39,7 @@ public final class FolderDevice implements VirtioDevice {
     private DeviceHost host;
     private final boolean[] started = new boolean[QUEUES];
 
-    /** Why it can do nothing more, or null. */
+    /** The reason why the backend has failed, or null. */
     private String lost;
 
     private FolderDevice(String tag, VhostUser program) {
@@ -53,10 +53,10 @@ public final class FolderDevice implements VirtioDevice {
     }
 
     /**
-     * One whose program listens at a socket.
+     * Connects to a vhost-user backend.
      *
-     * @param tag what the guest knows the folder by
-     * @throws NativeException if nobody listens there
+     * @param tag the tag by which the guest mounts the directory
+     * @throws NativeException if the connection fails
      */
     public static FolderDevice connect(String tag, String socket) {
         VhostUser program = VhostUser.connect(socket);

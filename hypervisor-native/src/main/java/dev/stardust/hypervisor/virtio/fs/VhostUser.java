@@ -28,10 +28,10 @@ import java.util.List;
  * Not thread-safe.
  */
 final class VhostUser implements AutoCloseable {
-    /** The bit of features that says that there are {@link #REPLY_ACK others}. */
+    /** The feature bit that announces protocol features such as {@link #REPLY_ACK}. */
     static final long PROTOCOL_FEATURES = 1L << 30;
 
-    /** The other side answers also what has no answer of its own, if it is asked to. */
+    /** The backend acknowledges, on request, messages that have no reply of their own. */
     static final long REPLY_ACK = 1L << 3;
 
     static final int GET_FEATURES = 1;
@@ -67,7 +67,7 @@ final class VhostUser implements AutoCloseable {
     private static final int SCM_RIGHTS = 1;
     private static final int MSG_NOSIGNAL = 0x4000;
 
-    /** It answers at once but for a request of the guest's that it has to finish before. */
+    /** The backend replies immediately, unless it must first finish a guest request. */
     private static final int ANSWER_MS = 30_000;
 
     private final int fd;
@@ -79,9 +79,9 @@ final class VhostUser implements AutoCloseable {
     private boolean closed;
 
     /**
-     * Takes over a connection, and asks what the other side can.
+     * Takes ownership of a connection and negotiates the backend's features.
      *
-     * @param fd a nonblocking stream socket
+     * @param fd a non-blocking stream socket
      */
     VhostUser(int fd) {
         this.fd = fd;
@@ -129,9 +129,9 @@ final class VhostUser implements AutoCloseable {
     }
 
     /**
-     * Gives it the guest's memory, and what its driver agreed to.
+     * Sends the negotiated features and the guest's memory table to the backend.
      *
-     * @throws IllegalStateException if it knows too little of virtio, or that memory cannot be shared
+     * @throws IllegalStateException if the backend lacks a feature, or the memory cannot be shared
      */
     void begin(long agreed, GuestMemory memory) {
         if ((agreed & ~features) != 0) {
@@ -158,9 +158,9 @@ final class VhostUser implements AutoCloseable {
     }
 
     /**
-     * Has it serve a queue from its beginning on.
+     * Starts a queue in the backend at index 0.
      *
-     * @param called signalled when the driver is to look at what was used
+     * @param called signalled when the driver should be interrupted
      */
     void start(int index, RemoteQueue queue, GuestMemory memory, int called) {
         tell(SET_VRING_NUM, index, queue.size());
@@ -179,7 +179,7 @@ final class VhostUser implements AutoCloseable {
         }
     }
 
-    /** Has it serve a queue no more; when this returns it touches the guest's memory for it no more. */
+    /** Stops a queue. When this returns, the backend no longer accesses guest memory for it. */
     void stop(int index) {
         payload().putInt(index).putInt(0);
         answered(GET_VRING_BASE);
@@ -195,7 +195,7 @@ final class VhostUser implements AutoCloseable {
         return answered(request);
     }
 
-    /** Sends what was put into the message, and gives the number that is answered. */
+    /** Sends the prepared message and returns the value in the reply. */
     private long answered(int request) {
         send(request, VERSION);
         receive(request);
@@ -217,7 +217,7 @@ final class VhostUser implements AutoCloseable {
         exchange(request);
     }
 
-    /** Sends what was put into the message, and sees that it was done where the other side tells. */
+    /** Sends the prepared message and checks the acknowledgement, if the backend supports it. */
     private void exchange(int request, int... files) {
         send(request, acknowledges ? VERSION | NEEDS_REPLY : VERSION, files);
         if (acknowledges) {

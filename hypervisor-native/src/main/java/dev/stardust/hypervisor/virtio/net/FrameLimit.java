@@ -24,7 +24,7 @@ final class FrameLimit implements AutoCloseable {
         limiter.set(limit);
     }
 
-    /** Whether the next frame may pass now. */
+    /** Returns whether the limit allows the next frame now. */
     boolean allows(long bytes) {
         if (!paid) {
             long waitNs = limiter.take(bytes);
@@ -37,7 +37,7 @@ final class FrameLimit implements AutoCloseable {
         return true;
     }
 
-    /** The frame that was allowed is gone. */
+    /** Records that the allowed frame was sent or dropped. */
     void passed() {
         paid = false;
     }

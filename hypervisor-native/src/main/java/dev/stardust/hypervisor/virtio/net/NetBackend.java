@@ -18,7 +18,7 @@ public interface NetBackend extends AutoCloseable {
     /** The offloads of {@link NetFeatures} that it is capable of. */
     long offloads();
 
-    /** From now on frames may need these of {@link #offloads}, which the driver agreed to, and no others. */
+    /** Restricts frames to the {@link #offloads} that the driver negotiated. */
     void useOffloads(long features);
 
     /** A descriptor that becomes readable when a frame arrives. */
@@ -43,7 +43,7 @@ public interface NetBackend extends AutoCloseable {
      */
     int write(long vectors, int count);
 
-    /** Goes on with what it took and could not pass on whole; called when {@link #writableFd} was readable. */
+    /** Continues a partial write. Called when {@link #writableFd} is readable. */
     default void finishWrites() {}
 
     @Override

@@ -50,7 +50,7 @@ public final class NetDevice implements VirtioDevice, AutoCloseable {
     private boolean ofCopy;
     private long restoredNs;
 
-    /** Makes one, with its cable in. The backend is closed with it. */
+    /** Creates a device with its link up. The backend is closed with the device. */
     public NetDevice(NetBackend backend, NetSettings settings) {
         this(backend, settings, System::nanoTime);
     }
@@ -73,13 +73,13 @@ public final class NetDevice implements VirtioDevice, AutoCloseable {
         return metrics.read();
     }
 
-    /** Pulls the cable or puts it in, from any thread: the driver is told, and frames are lost while it is out. */
+    /** Sets the link state and notifies the driver. Frames are dropped while the link is down. Thread-safe. */
     public void setLink(boolean up) {
         config.setStatus(NetConfig.STATUS_LINK_UP, up);
         host.configChanged();
     }
 
-    /** Puts other limits into force, from any thread. */
+    /** Replaces the rate limits. Thread-safe. */
     public void setLimits(RateLimit receive, RateLimit transmit) {
         receiveLimit.set(receive);
         transmitLimit.set(transmit);
@@ -157,7 +157,7 @@ public final class NetDevice implements VirtioDevice, AutoCloseable {
     @Override
     public void serve(int queue, DeviceQueue requests) {
         if (announceUntold) {
-            // Only now is the transport all restored, so that its driver can be interrupted.
+            // The driver can be interrupted only now that the transport is fully restored.
             announceUntold = false;
             host.configChanged();
         }

@@ -72,10 +72,10 @@ final class NetHeader {
     }
 
     /**
-     * Checks what the host wrote against what the driver agreed to: frames may have waited since another driver agreed
-     * to more.
+     * Checks an incoming header against the negotiated features. A frame may have been queued while an earlier driver
+     * allowed more.
      *
-     * @return false if the driver must not get the frame
+     * @return false if the frame must be dropped
      */
     static boolean cleanForDriver(MutableDirectBuffer header, long features) {
         if ((features & NetFeatures.GUEST_CSUM) == 0) {

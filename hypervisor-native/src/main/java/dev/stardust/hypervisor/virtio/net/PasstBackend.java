@@ -144,7 +144,7 @@ public final class PasstBackend implements NetBackend {
         if (restStart < restEnd) {
             return 0;
         }
-        // The header that comes first says nothing, since there are no offloads; the length takes its place.
+        // Without offloads the header is unused, so the length prefix replaces it.
         int bytes = 0;
         for (int i = 1; i < count; i++) {
             long vectorBytes = UnsafeApi.getLong(given + (long) i * VECTOR_BYTES + Long.BYTES);
@@ -163,7 +163,7 @@ public final class PasstBackend implements NetBackend {
         return HEADER_BYTES + bytes;
     }
 
-    /** Copies what the socket did not take: the driver gets its buffers back. */
+    /** Copies the unsent remainder, because the buffers are returned to the driver. */
     private void keepRest(int count, long sent) {
         restStart = 0;
         restEnd = 0;

@@ -45,9 +45,9 @@ final class ReceiveHandler {
     }
 
     /**
-     * Delivers until there are no more frames or buffers, or no more are allowed now.
+     * Delivers frames until frames or buffers run out, or the rate limit is reached.
      *
-     * @param connected whether the cable is in; if not, what arrives is lost
+     * @param connected whether the link is up; if not, frames are dropped
      */
     void serve(DeviceQueue queue, boolean connected) {
         for (DescriptorChain chain = queue.next(); chain != null; chain = queue.next()) {
@@ -114,7 +114,7 @@ final class ReceiveHandler {
             return true;
         }
         if (buffers == queue.size()) {
-            drop(); // All buffers that the driver can have are too few.
+            drop(); // The frame would not fit even in a full queue of buffers.
             return true;
         }
         return false;

@@ -72,8 +72,8 @@ public final class TapBackend implements NetBackend {
     }
 
     /**
-     * Opens a tap that exists, which one process at a time can do: its owner, or one with CAP_NET_ADMIN. The caller
-     * closes the descriptor or hands it over.
+     * Opens an existing TAP interface. Only one process can have it open, and it must be the owner or have
+     * CAP_NET_ADMIN. The caller owns the descriptor.
      */
     public static int openDescriptor(String name) {
         ByteBuffer request = request(name);
@@ -114,7 +114,7 @@ public final class TapBackend implements NetBackend {
     public void useOffloads(long features) {
         int flags = 0;
         if ((features & NetFeatures.GUEST_CSUM) != 0) {
-            // Large frames have partial checksums, so the kernel takes the others only with this one.
+            // Large frames have partial checksums, so the kernel accepts TSO only together with checksum offload.
             flags = TunIoctl.TUN_F_CSUM
                     | ((features & NetFeatures.GUEST_TSO4) != 0 ? TunIoctl.TUN_F_TSO4 : 0)
                     | ((features & NetFeatures.GUEST_TSO6) != 0 ? TunIoctl.TUN_F_TSO6 : 0);

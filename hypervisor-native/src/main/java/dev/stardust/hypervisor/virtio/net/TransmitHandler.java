@@ -25,9 +25,9 @@ final class TransmitHandler {
     private long features;
 
     /**
-     * Makes one.
+     * Creates a handler.
      *
-     * @param maxBuffers most buffers of a chain
+     * @param maxBuffers the maximum number of buffers in a chain
      */
     TransmitHandler(
             NetBackend backend,
@@ -53,9 +53,9 @@ final class TransmitHandler {
     }
 
     /**
-     * Sends until there is no more to send, or no more can be sent now.
+     * Sends frames until the queue is empty, the backend is full or the rate limit is reached.
      *
-     * @param connected whether the cable is in
+     * @param connected whether the link is up
      */
     void serve(DeviceQueue queue, boolean connected) {
         backend.finishWrites();
@@ -103,7 +103,7 @@ final class TransmitHandler {
         return true;
     }
 
-    /** Names header and frame to the kernel; returns the number of pieces. */
+    /** Builds the I/O vectors for the header and the frame, and returns their count. */
     private int gather(DescriptorChain chain) {
         int count = 1;
         long skip = NetBackend.HEADER_BYTES;

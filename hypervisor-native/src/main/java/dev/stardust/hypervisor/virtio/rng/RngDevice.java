@@ -34,7 +34,7 @@ public final class RngDevice implements VirtioDevice, AutoCloseable {
     private final Counter bytes = new Counter();
     private final Counter throttled = new Counter();
 
-    /** Makes one that gives so many bytes and answers so many requests. */
+    /** Creates a device with the given limit for bytes and requests. */
     public RngDevice(RateLimit limit) {
         limiter = new RateLimiter(limit, System::nanoTime);
     }

@@ -63,7 +63,7 @@ final class CdReply {
         return this;
     }
 
-    /** Keeps at most what the command has room for; returns that it is good. */
+    /** Truncates the response to the command's allocation length, and returns {@link Sense#NONE}. */
     int cutTo(long allocationLength) {
         length = (int) Math.min(length, allocationLength);
         return Sense.NONE;

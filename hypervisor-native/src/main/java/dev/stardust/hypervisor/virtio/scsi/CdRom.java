@@ -37,7 +37,7 @@ final class CdRom {
         attention = Sense.POWER_ON_OR_RESET;
     }
 
-    /** The unit attention that the next command will be told; {@link Sense#NONE} if there is none. */
+    /** Returns the unit attention that the next command reports, or {@link Sense#NONE}. */
     int attention() {
         return attention;
     }
@@ -55,12 +55,12 @@ final class CdRom {
         return reply;
     }
 
-    /** Where on the disc the bytes are that the last command answers. */
+    /** Returns the disc offset of the last command's data. */
     long readOffset() {
         return readOffset;
     }
 
-    /** How many they are; 0 if it answers with its reply. */
+    /** Returns the length of that data, or 0 if the result is in {@link #reply}. */
     long readBytes() {
         return readBytes;
     }

@@ -64,7 +64,7 @@ final class ScsiControl {
             }
             case NOTIFICATION_QUERY, NOTIFICATION_SUBSCRIBE -> {
                 chain.readFirst(request, NOTIFICATION_SIZE);
-                // There is no event of these that could ever be told.
+                // None of these events can occur.
                 answer.putInt(0, 0);
                 answer.putByte(Integer.BYTES, (byte) unit(NOTIFICATION_LUN_OFFSET));
                 yield write(chain, NOTIFICATION_ANSWER_SIZE);

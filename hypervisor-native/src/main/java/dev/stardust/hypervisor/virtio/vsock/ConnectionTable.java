@@ -49,7 +49,7 @@ final class ConnectionTable implements AutoCloseable {
         return places.length - freeCount;
     }
 
-    /** An empty place, for a connection that is found by its ports once {@link #name} was called. */
+    /** Takes a free slot. The connection can be looked up by its ports after {@link #name}. */
     VsockConnection take() {
         int place = free[--freeCount];
         if (places[place] == null) {
@@ -58,12 +58,12 @@ final class ConnectionTable implements AutoCloseable {
         return places[place];
     }
 
-    /** Lets a connection be found by its ports. */
+    /** Registers a connection under its ports. */
     void name(VsockConnection connection) {
         byPorts.put(key(connection.hostPort(), connection.guestPort()), connection);
     }
 
-    /** Lets it be found no more; its ports may be used anew. */
+    /** Unregisters a connection, so that its ports can be reused. */
     void unname(VsockConnection connection) {
         long key = key(connection.hostPort(), connection.guestPort());
         if (byPorts.get(key) == connection) {
@@ -88,7 +88,7 @@ final class ConnectionTable implements AutoCloseable {
         free[freeCount++] = connection.place();
     }
 
-    /** Gives a connection a turn to send to the guest if it has something, unless it waits for one already. */
+    /** Schedules a connection to send to the guest, if it has data and is not already scheduled. */
     void queue(VsockConnection connection) {
         if (!connection.queued() && connection.prepare()) {
             connection.queued(true);

@@ -26,7 +26,7 @@ final class HostSockets implements AutoCloseable {
     private static final long LISTENER = -1;
     private static final int ANSWER_BYTES = 16;
 
-    /** Ports that we give to host programs' connections; guests use these of the host for nothing else. */
+    /** The first host port assigned to connections from host programs. */
     private static final int FIRST_HOST_PORT = 1 << 30;
 
     private final Path path;
@@ -66,19 +66,19 @@ final class HostSockets implements AutoCloseable {
         return UnixSocket.connect(guestTarget);
     }
 
-    /** Tells from now on when a connection's socket can be used. */
+    /** Registers a connection's socket with epoll. */
     void watch(VsockConnection connection) {
         epoll.addSocket(connection.fd(), connection.place());
     }
 
-    /** Sees to what happened at the sockets; false if there may be more to do at once. */
+    /** Handles socket events. Returns false if more may be pending. */
     boolean poll() {
         int ready = epoll.await(0);
         for (int i = 0; i < ready; i++) {
             if (epoll.token(i) == LISTENER) {
                 mayAccept = true;
             } else {
-                // The place may have been given to another connection since: that one only looks once too often.
+                // The slot may have been reused since the event. That causes only a spurious check.
                 happened(table.at((int) epoll.token(i)), epoll.conditions(i));
             }
         }
@@ -124,7 +124,7 @@ final class HostSockets implements AutoCloseable {
         table.queue(connection);
     }
 
-    /** Hands over what is left of a connection that the guest is done with. */
+    /** Forwards the remaining data of a connection that the guest has closed. */
     void drain(VsockConnection connection) {
         connection.flush();
         if (connection.isDrained()) {
@@ -132,7 +132,7 @@ final class HostSockets implements AutoCloseable {
         }
     }
 
-    /** Tells a host program that the guest accepted; false if it cannot be told. */
+    /** Confirms to a host program that the guest accepted. Returns false if that fails. */
     boolean welcome(VsockConnection connection) {
         String text = "OK " + Integer.toUnsignedString(connection.hostPort()) + "\n";
         int length = answer.putStringWithoutLengthAscii(0, text);

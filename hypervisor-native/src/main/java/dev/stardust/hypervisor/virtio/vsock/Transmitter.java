@@ -23,7 +23,7 @@ final class Transmitter {
         this.metrics = metrics;
     }
 
-    /** Takes packets as long as there are any and their answers can be kept. */
+    /** Processes packets until the queue is empty or the reset queue is full. */
     void serve(DeviceQueue packets) {
         while (!resets.isFull()) {
             DescriptorChain chain = packets.next();
@@ -139,7 +139,7 @@ final class Transmitter {
         }
     }
 
-    /** The guest is about to be told the end; it may have ended on its own. */
+    /** Handles a packet for a closing connection, which the guest may have closed too. */
     private void leaving(VsockConnection connection) {
         if (header.op() == PacketHeader.RST) {
             table.free(connection);

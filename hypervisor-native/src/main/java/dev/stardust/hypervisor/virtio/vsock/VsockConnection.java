@@ -17,21 +17,21 @@ final class VsockConnection {
     /** Most payload of one packet, so that connections take turns. */
     private static final int MAX_PAYLOAD_BYTES = 64 << 10;
 
-    /** When the guest is told, at the latest, how much was taken. */
+    /** The number of consumed bytes after which the guest gets a credit update at the latest. */
     private static final int UPDATE_BYTES = WINDOW_BYTES / 2;
 
     private static final int CLOSED = -1;
 
     enum State {
         FREE,
-        /** A host program is there and has yet to say to which port. */
+        /** A host program has connected but has not sent its CONNECT line. */
         GREETING,
         /** The guest was asked for a connection and has not answered. */
         REQUESTED,
         OPEN,
-        /** The guest is done with it and knows it no more; what it sent is still on its way to the host program. */
+        /** The guest has closed the connection, and its remaining data is being forwarded to the host program. */
         DRAINING,
-        /** Its socket is closed; the guest is yet to be told, by one last packet. */
+        /** The host socket is closed, and one final packet must still be sent to the guest. */
         LEAVING
     }
 
@@ -50,7 +50,7 @@ final class VsockConnection {
     private boolean hungUp;
     private boolean creditAsked;
 
-    /** What the guest, and the host program, will not do any more: flags of SHUTDOWN. */
+    /** The SHUTDOWN flags of the guest and of the host program. */
     private int guestEnded;
 
     private int hostEnded;
@@ -71,12 +71,12 @@ final class VsockConnection {
         toHost = new ByteRing(bufferAddress, WINDOW_BYTES);
     }
 
-    /** Takes a connection of a host program's. */
+    /** Starts a connection from a host program. */
     void greet(int socket) {
         begin(State.GREETING, socket);
     }
 
-    /** Knows by now which port the host program wants. */
+    /** Asks the guest to accept a connection on the port that the host program requested. */
     void request(int newHostPort, int newGuestPort) {
         state = State.REQUESTED;
         hostPort = newHostPort;
@@ -116,13 +116,13 @@ final class VsockConnection {
         state = State.OPEN;
     }
 
-    /** The guest needs it no more, the host program may still be given what is left. */
+    /** Records that the guest has closed the connection. Buffered data is still forwarded. */
     void drain() {
         state = State.DRAINING;
         pending = 0;
     }
 
-    /** Has one last packet for the guest; the socket is closed. */
+    /** Closes the socket and queues a final packet for the guest. */
     void leave(int lastOp) {
         closeSocket();
         state = State.LEAVING;
@@ -143,13 +143,13 @@ final class VsockConnection {
         }
     }
 
-    /** Remembers what the kernel tells about the socket. */
+    /** Records an epoll event for the socket. */
     void noteReadable(boolean otherSideIsGone) {
         readable = true;
         hungUp |= otherSideIsGone;
     }
 
-    /** Takes what a packet of the guest's tells about its room. */
+    /** Updates the guest's credit from a packet header. */
     void guestCredit(int window, int takenSoFar) {
         guestWindow = window;
         guestTaken = takenSoFar;
@@ -163,12 +163,14 @@ final class VsockConnection {
         return (int) Math.max(0, Math.min(room, MAX_PAYLOAD_BYTES));
     }
 
-    /** Has the guest get a packet soon. */
+    /** Queues a control packet for the guest. */
     void send(int op) {
         pending |= 1 << op;
     }
 
-    /** Sees to what can be done without the guest; tells whether there is a packet for it, or bytes to make one of. */
+    /**
+     * Performs the state changes that need no guest buffer. Returns whether there is a packet or data for the guest.
+     */
     boolean prepare() {
         if (state == State.OPEN) {
             if (guestEnded(PacketHeader.NO_RECEIVE)) {
@@ -276,7 +278,7 @@ final class VsockConnection {
         }
     }
 
-    /** Hands bytes to the host program, and keeps what it does not take at once. */
+    /** Sends data to the host program, and buffers what the socket does not accept. */
     private void hand(long address, int length) {
         int done = 0;
         if (toHost.size() == 0 && !hostEnded(PacketHeader.NO_RECEIVE)) {
@@ -289,7 +291,7 @@ final class VsockConnection {
         }
     }
 
-    /** Hands the host program more of what it did not take at once. */
+    /** Sends buffered data to the host program. */
     void flush() {
         if (toHost.size() > 0) {
             taken(toHost.sendTo(fd));
@@ -321,7 +323,7 @@ final class VsockConnection {
         }
     }
 
-    /** The guest will not do that any more; what it sent before is still handed over. */
+    /** Applies the guest's SHUTDOWN flags. Data that it sent earlier is still forwarded. */
     void guestEnds(int flags) {
         guestEnded |= flags & PacketHeader.NEITHER;
         if (guestEnded(PacketHeader.NO_RECEIVE)) {

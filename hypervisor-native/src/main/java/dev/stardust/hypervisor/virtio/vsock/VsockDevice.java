@@ -19,10 +19,10 @@ import org.agrona.concurrent.UnsafeBuffer;
  * <p>All work runs under the transport's lock. Close the device after its transport.
  */
 public final class VsockDevice implements VirtioDevice, AutoCloseable {
-    /** The lowest number that a guest can have. */
+    /** The lowest valid guest context id (CID). */
     public static final long FIRST_GUEST_CID = 3;
 
-    /** The number of the host, as every guest knows it. */
+    /** The host's well-known context id. */
     static final long HOST_CID = 2;
 
     static final int DEVICE_ID = 19;
@@ -48,19 +48,18 @@ public final class VsockDevice implements VirtioDevice, AutoCloseable {
     private final UnsafeBuffer event = new UnsafeBuffer(new byte[EVENT_SIZE]);
     private DeviceHost transport;
 
-    /** Whether the guest is yet to be told that its connections are gone; it gets nothing else before. */
+    /** Whether the transport reset event is still pending. The guest receives nothing else before it. */
     private boolean resetUntold;
 
     private boolean closed;
 
     /**
-     * Makes one and listens at the path.
+     * Creates the device and listens on the path.
      *
-     * @param guestCid the guest's number, from {@link #FIRST_GUEST_CID} to 2^32 - 2; it need not differ from other
-     *     guests'
-     * @param path the unix socket that host programs connect to; a socket of a dead process is replaced
-     * @throws IllegalArgumentException if the number or the path's length is impossible
-     * @throws dev.stardust.hypervisor.libc.NativeException if another process listens at the path
+     * @param guestCid the guest's context id, from {@link #FIRST_GUEST_CID} to 2^32 - 2; it need not be unique
+     * @param path the Unix socket that host programs connect to; a stale socket is replaced
+     * @throws IllegalArgumentException if the context id is invalid or the path is too long
+     * @throws dev.stardust.hypervisor.libc.NativeException if another process listens on the path
      */
     public VsockDevice(long guestCid, Path path) {
         this(guestCid, path, MAX_CONNECTIONS);
@@ -182,7 +181,7 @@ public final class VsockDevice implements VirtioDevice, AutoCloseable {
         }
     }
 
-    /** Nothing: connections are not saved, and the guest's number is the machine's. */
+    /** Returns an empty state. Connections are not saved, and the context id is part of the machine's configuration. */
     @Override
     public byte[] save() {
         return new byte[0];
