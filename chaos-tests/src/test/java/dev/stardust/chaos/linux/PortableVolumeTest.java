@@ -152,7 +152,8 @@ class PortableVolumeTest {
         assertEquals("imported\n", exportedFact("books", folder));
         Path cut = folder.resolve("books");
         External.run(60, List.of("truncate", "-s", "3M", cut.toString()));
-        cli.fed(cut, "volume", "import", "cut", "-").refused(6, "is truncated (it is shorter than its filesystem)");
+        cli.fed(cut, "volume", "import", "cut", "-")
+                .refused(6, "is truncated (cut short)", "ends before its file system does");
         cli.run("volume", "snapshot", "far").ok();
         assertFalse(cli.run("volume", "ls", "--snapshots").ok().out().contains("earlier"));
         cli.run("volume", "rm", "books", "far").ok();
