@@ -43,7 +43,7 @@ public final class External {
             Thread.currentThread().interrupt();
             throw new ToolException(ToolException.INTERNAL, "interrupted while running " + line(command), e);
         } finally {
-            end(process);
+            kill(process);
             delete(output);
         }
     }
@@ -65,7 +65,7 @@ public final class External {
     }
 
     /** Kills a process with SIGKILL and waits for it to exit. Does nothing for null. */
-    public static void end(Process process) {
+    public static void kill(Process process) {
         if (process == null) {
             return;
         }

@@ -125,7 +125,7 @@ class DemoTest {
     @Order(2)
     @Tag("soak")
     void detectsASecondNodeProcess() throws IOException {
-        Process second = LookAlikeWorker.startNode(from.data());
+        Process second = FakeWorker.startNode(from.data());
         try {
             LocalCluster.await(
                     "the second node process is running",
@@ -172,7 +172,7 @@ class DemoTest {
     @Order(2)
     @Tag("soak")
     void detectsAGuestThatReadDifferentDiskData() throws IOException {
-        try (InPlace log = new InPlace(from.serialLog(vmOn(from)))) {
+        try (SerialLogEditor log = new SerialLogEditor(from.serialLog(vmOn(from)))) {
             log.replaceFirst("disk sha256=[0-9a-f]{8}", "disk sha256=00000000");
             assertFails(Set.of(DIGESTS));
         }
@@ -182,7 +182,7 @@ class DemoTest {
     @Order(2)
     @Tag("soak")
     void detectsAVmThatRunsTwice() throws IOException {
-        Process second = LookAlikeWorker.start(vmOn(from), restarted.data());
+        Process second = FakeWorker.start(vmOn(from), restarted.data());
         try {
             assertFails(Set.of(RUNS_ONCE));
         } finally {
@@ -219,7 +219,7 @@ class DemoTest {
     @Order(2)
     @Tag("soak")
     void detectsAGuestThatReportsAnError() throws IOException {
-        try (InPlace log = new InPlace(from.serialLog(vmOn(from)))) {
+        try (SerialLogEditor log = new SerialLogEditor(from.serialLog(vmOn(from)))) {
             log.replaceFirst("^ready$", "error");
             assertFails(Set.of(CHECKS));
         }
@@ -230,7 +230,7 @@ class DemoTest {
     @Tag("soak")
     void detectsAMissingHeartbeatOfTheMigratedGuest() throws IOException {
         long n = expected.heartbeatBeforeMigration() + 1;
-        try (InPlace log = new InPlace(restarted.serialLog(expected.migrated()))) {
+        try (SerialLogEditor log = new SerialLogEditor(restarted.serialLog(expected.migrated()))) {
             log.replaceFirst("^hb n=" + n + " ", "xx n=" + n + " ");
             assertFails(Set.of(WENT_ON));
         }
@@ -256,7 +256,7 @@ class DemoTest {
                 .filter(v -> !v.equals(expected.migrated()))
                 .findFirst()
                 .orElseThrow();
-        try (InPlace log = new InPlace(restarted.serialLog(vm))) {
+        try (SerialLogEditor log = new SerialLogEditor(restarted.serialLog(vm))) {
             for (long n = expected.heartbeatsBeforeNodeKill().get(vm) + 1;
                     n <= expected.heartbeatsAtNodeReturn().get(vm);
                     n++) {
@@ -270,8 +270,8 @@ class DemoTest {
     @Order(2)
     @Tag("soak")
     void detectsAVmThatTheRestartedNodeDoesNotShow() throws IOException {
-        try (LyingApi api =
-                new LyingApi(cluster.client(restarted), vmOn(restarted), vm -> vm.put("state", "unknown"))) {
+        try (FalsifyingProxy api =
+                new FalsifyingProxy(cluster.client(restarted), vmOn(restarted), vm -> vm.put("state", "unknown"))) {
             assertEquals(Set.of(TAKEN_UP), failed(new Checker(expected, api.client())));
         }
     }
@@ -281,7 +281,7 @@ class DemoTest {
     @Tag("soak")
     void detectsALostVmShownAsRunning() throws IOException {
         String vm = expected.lost().keySet().iterator().next();
-        try (LyingApi api = new LyingApi(cluster.client(restarted), vm, v -> v.put("state", "running"))) {
+        try (FalsifyingProxy api = new FalsifyingProxy(cluster.client(restarted), vm, v -> v.put("state", "running"))) {
             assertEquals(Set.of(LOST_SHOWN), failed(new Checker(expected, api.client())));
         }
     }
@@ -290,8 +290,7 @@ class DemoTest {
     @Order(2)
     @Tag("soak")
     void detectsARunningGuestOfTheKilledHost() throws IOException {
-        Process ghost =
-                LookAlikeWorker.start(expected.lost().keySet().iterator().next(), dead.data());
+        Process ghost = FakeWorker.start(expected.lost().keySet().iterator().next(), dead.data());
         try {
             assertFails(Set.of(LOST_GONE));
         } finally {
@@ -304,7 +303,7 @@ class DemoTest {
     void guestDetectsCorruptedMemory() throws IOException {
         String vm = vmOn(from);
         int pid = LocalCluster.workerProcesses(from).get(0).pid();
-        assertTrue(GuestMemory.spoil(pid, 128 * MIB, 8 * MIB, 128 * MIB) >= 1, "the guest's RAM was found");
+        assertTrue(GuestMemory.corrupt(pid, 128 * MIB, 8 * MIB, 128 * MIB) >= 1, "the guest's RAM was found");
         LocalCluster.await(vm + " reports an error", TIMEOUT_MS, () -> !GuestLog.read(from.serialLog(vm))
                 .complaints()
                 .isEmpty());

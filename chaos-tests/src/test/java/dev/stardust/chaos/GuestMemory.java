@@ -15,7 +15,7 @@ final class GuestMemory {
      * Flips a byte in every page from guest-physical {@code from} to {@code to}, in each memfd of that size that the
      * worker maps: a worker of one VM has one.
      */
-    static int spoil(int pid, long ramBytes, long from, long to) throws IOException {
+    static int corrupt(int pid, long ramBytes, long from, long to) throws IOException {
         int spoilt = 0;
         try (RandomAccessFile memory = new RandomAccessFile("/proc/" + pid + "/mem", "rw")) {
             for (String map : Files.readAllLines(Path.of("/proc/" + pid + "/maps"))) {

@@ -3,9 +3,9 @@ package dev.stardust.chaos;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.chaos.fault.Extent;
 import dev.stardust.chaos.fault.KillPlan;
 import dev.stardust.chaos.fault.KillResult;
+import dev.stardust.chaos.fault.KillScope;
 import dev.stardust.chaos.fault.MigrationKill;
 import dev.stardust.chaos.fault.TestCluster;
 import dev.stardust.chaos.fault.Victim;
@@ -43,7 +43,7 @@ class MigrationKillTest {
         System.out.println("MigrationKillTest: repeat with -Dchaos.seed=" + SEED);
         cluster = TestCluster.start(folder, 3, SEED);
         kills = new MigrationKill(cluster);
-        calmMs = kills.calmMs("calm");
+        calmMs = kills.baselineCopyMs("calm");
         System.out.println("copying takes " + calmMs + " ms without a kill");
         assertTrue(
                 Files.readString(cluster.members().get(1).data().resolve("node.log"))
@@ -60,7 +60,7 @@ class MigrationKillTest {
 
     @ParameterizedTest(name = "{0} {1}")
     @CsvSource({"SOURCE, NODE", "TARGET, HOST"})
-    void vmHasOneOwnerOneGuestAndIntactDataAfterAKill(Victim victim, Extent extent)
+    void vmHasOneOwnerOneGuestAndIntactDataAfterAKill(Victim victim, KillScope extent)
             throws IOException, InterruptedException {
         String vm = "k" + victim.name().charAt(0) + extent.name().charAt(0);
         KillPlan plan = KillPlan.random(vm.toLowerCase(java.util.Locale.ROOT), victim, extent, calmMs, RANDOM);

@@ -61,7 +61,7 @@ public record Operator(LocalCluster nodes, Member at) {
     }
 
     /** Waits until the VM would fail over if its host died. */
-    public void awaitGuarded(String vm) {
+    public void awaitFailoverReady(String vm) {
         await("/vms/" + vm + "/explanation", "death", "it restarts on another host");
     }
 

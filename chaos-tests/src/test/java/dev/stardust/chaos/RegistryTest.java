@@ -94,7 +94,7 @@ class RegistryTest {
     @AfterAll
     static void end() {
         if (registry != null) {
-            External.end(registry);
+            External.kill(registry);
         }
         if (nodes != null) {
             nodes.close();

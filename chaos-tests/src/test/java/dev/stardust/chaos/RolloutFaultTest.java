@@ -44,7 +44,7 @@ class RolloutFaultTest {
         if (!operator.of("app-1", "host").equals(leader.name())) {
             operator.out("migrate app-1 --to " + leader.name());
         }
-        VMS.forEach(operator::awaitGuarded);
+        VMS.forEach(operator::awaitFailoverReady);
     }
 
     @AfterEach
@@ -64,7 +64,7 @@ class RolloutFaultTest {
         FutureTask<Cli.Answer> deploy = new FutureTask<>(() -> operator.with("deploy", file));
         new Thread(deploy).start();
         operator.await("/deployments/shop", "", "\"vm\":\"app-1\",\"revision\":2");
-        operator.awaitGuarded("app-1");
+        operator.awaitFailoverReady("app-1");
         LocalCluster.killHost(leader);
         String listed = operator.out("deployment ls");
         assertTrue(listed.matches("(?s).* 1 of 3 +updating\n"), listed);

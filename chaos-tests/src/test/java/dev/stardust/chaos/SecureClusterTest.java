@@ -133,7 +133,7 @@ class SecureClusterTest {
                             "{name: kept, vms: [{name: kept, count: 3, memory: 32MiB, restart: always, rebalance: false, args: rate_mibs=0}]}")
                     .ok();
             List<String> kept = List.of("kept-1", "kept-2", "kept-3");
-            kept.forEach(operator::awaitGuarded);
+            kept.forEach(operator::awaitFailoverReady);
             List<List<GuestThread>> guests = guests(nodes, kept);
             cluster.run("web", second, 32, GUEST);
 
@@ -172,7 +172,7 @@ class SecureClusterTest {
                     operator.type("cluster secure").ok().err());
 
             assertTrue(last.out("cluster status").contains(", with TLS"));
-            kept.forEach(operator::awaitGuarded);
+            kept.forEach(operator::awaitFailoverReady);
             assertEquals(guests, guests(nodes, kept));
             assertStrangersAreRefused(second, Trust.of(folder.resolve(TokenFile.AUTHORITY)));
         }

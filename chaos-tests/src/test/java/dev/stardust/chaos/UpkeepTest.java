@@ -117,7 +117,7 @@ class UpkeepTest {
         assertEquals(
                 "X86_64_V2", cluster.api().get("/vms/there").findPath("cpu").asText());
         assertTrue(operator.out("inspect there").matches("(?s).*\ncpu +x86-64-v2\n.*"));
-        List.of("there", "like", "apart").forEach(vm -> works(vm, "node-1"));
+        List.of("there", "like", "apart").forEach(vm -> assertGuestRuns(vm, "node-1"));
 
         long unknown = sent("there", "node-2");
         assertTrue(unknown > 16 << 20, "sent " + unknown);
@@ -128,7 +128,7 @@ class UpkeepTest {
         operator.out("deployment rm --force moves");
         operator.with("deploy", file("moves", "", "name: apart, isolation: strict" + filled + " rate_mibs=0"))
                 .ok();
-        works("apart", "node-1");
+        assertGuestRuns("apart", "node-1");
         sent("apart", "node-2");
         try (Stream<Path> left =
                 Files.list(cluster.nodes().member("node-1").data().resolve("moved"))) {
@@ -144,10 +144,10 @@ class UpkeepTest {
                                 "",
                                 "name: busy, hypervisor: qemu, placement: {prefer: {rack: node-1}}, args: ws_mib=2 rate_mibs=8 random_pct=100 tick_us=1000 hb_ms=100 disk_read=0"))
                 .ok();
-        works("busy", "node-1");
+        assertGuestRuns("busy", "node-1");
         String told = operator.out("migrate busy --to node-2 --bandwidth 4MiB/s --max-downtime 300ms");
         assertTrue(told.contains("guest throttled by"), told);
-        works("busy", "node-2");
+        assertGuestRuns("busy", "node-2");
         operator.out("deployment rm --force busy");
     }
 
@@ -161,7 +161,7 @@ class UpkeepTest {
                                         "name: back, placement: {prefer: {rack: node-1}}, args: fill_mib=32 ws_mib=1 rate_mibs=2 random_pct=100 seed=4 hb_ms=100 disk_read=0")
                                 .replace("32MiB", "48MiB"))
                 .ok();
-        works("back", "node-1");
+        assertGuestRuns("back", "node-1");
         boolean ours = operator.of("back", "hypervisor").startsWith("kvm");
         // Our own VMM maps the copy, once that is synced.
         for (int trip = 1; trip == 1 || (ours && !mapsItsCopy("back")); trip++) {
@@ -212,7 +212,7 @@ class UpkeepTest {
                                 "",
                                 "name: slow, placement: {prefer: {rack: node-1}}, args: fill_mib=16 rate_mibs=0 random_pct=100 seed=11 disk_read=0 hb_ms=100"))
                 .ok();
-        works("slow", "node-1");
+        assertGuestRuns("slow", "node-1");
         String job = "/jobs/"
                 + cluster.api()
                         .post("/vms/slow/migrate", Map.of("to", "node-2", "mibPerSecond", 1))
@@ -239,7 +239,7 @@ class UpkeepTest {
                 assertTrue(operator.out("events torn").contains("stopped: requested by "));
                 operator.out("start torn");
             }
-            works("torn", "node-1");
+            assertGuestRuns("torn", "node-1");
             String job = cluster.api()
                     .post("/vms/torn/migrate", Map.of("to", "node-2", "mibPerSecond", 1))
                     .path("job")
@@ -315,7 +315,7 @@ class UpkeepTest {
     void aTargetThatCannotWriteItsRecordKeepsNoMachine() throws Exception {
         operator.with("deploy", file("kept", "", "name: kept, placement: {prefer: {rack: node-1}}, args: " + IDLE))
                 .ok();
-        works("kept", "node-1");
+        assertGuestRuns("kept", "node-1");
         Member target = cluster.nodes().member("node-2");
         Path inTheWay = Files.createDirectories(target.data().resolve("records/kept/vm.json.new/in-the-way"));
         operator.type("migrate kept --to node-2").refused(6, "was not moved");
@@ -326,7 +326,7 @@ class UpkeepTest {
         Instant before = Instant.now();
         int earlier = operator.out("logs kept").length();
         operator.out("migrate kept --to node-2");
-        works("kept", "node-2");
+        assertGuestRuns("kept", "node-2");
         operator.out("stop kept");
         String all = operator.out("logs kept");
         String recent = operator.out("logs kept --since " + before);
@@ -361,12 +361,12 @@ class UpkeepTest {
     private static long sent(String vm, String to) throws Exception {
         List<String> lines =
                 operator.out("migrate " + vm + " -o json --to " + to).lines().toList();
-        works(vm, to);
+        assertGuestRuns(vm, to);
         return Long.parseLong(String.join("", lines).replaceFirst(".*\"bytes\" ?: ?([0-9]+).*", "$1"));
     }
 
     /** Checks that the guest keeps running on that host and finds its memory intact. */
-    private static void works(String vm, String host) {
+    private static void assertGuestRuns(String vm, String host) {
         Path log = cluster.nodes().member(host).serialLog(vm);
         long before = GuestLog.read(log).last().map(GuestLog.Heartbeat::n).orElse(0L);
         LocalCluster.await(vm + " sends heartbeats on " + host, 60_000, () -> GuestLog.read(log)
@@ -388,7 +388,7 @@ class UpkeepTest {
                                 "name: pet" + there + IDLE))
                 .ok();
         Member frozen = cluster.nodes().member("node-3");
-        operator.awaitGuarded("web");
+        operator.awaitFailoverReady("web");
         assertTrue(operator.out("explain pet").contains("it does not fail over: it has no restart policy"));
         ProcessHandle guarded = ProcessHandle.of(Long.parseLong(operator.of("web", "workerPid")))
                 .orElseThrow();

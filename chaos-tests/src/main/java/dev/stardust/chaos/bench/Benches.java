@@ -16,7 +16,7 @@ public final class Benches {
         all.put("cluster", new ClusterCommand());
         all.put("copy", new CopyCommand());
         all.put("exits", new ExitsCommand());
-        all.put("migrate", new MigratePart());
+        all.put("migrate", new MigrateCommand());
         all.put("podman", new PodmanCommand());
         all.put("state", new StateCommand());
         all.put("store", new StoreCommand());

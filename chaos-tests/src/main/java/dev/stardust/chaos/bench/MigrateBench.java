@@ -46,12 +46,12 @@ final class MigrateBench {
     }
 
     /** Runs the given number of migrations for each configuration, and returns the results by name. */
-    Map<String, Result> run(Map<Contender, Integer> rounds) {
+    Map<String, Result> run(Map<MigrationSubject, Integer> rounds) {
         rounds.keySet().forEach(c -> results.put(c.name(), new Result()));
         boolean more = true;
         while (more) {
             more = false;
-            for (Map.Entry<Contender, Integer> e : rounds.entrySet()) {
+            for (Map.Entry<MigrationSubject, Integer> e : rounds.entrySet()) {
                 Result result = results.get(e.getKey().name());
                 int left = e.getValue() - result.done();
                 if (left > 0) {
@@ -64,31 +64,31 @@ final class MigrateBench {
     }
 
     /** Starts a new guest and migrates it several times. A failure ends the block. */
-    private void block(Contender contender, int times, Result result) {
+    private void block(MigrationSubject contender, int times, Result result) {
         try {
             contender.start();
             awaitHeartbeat(contender, lastHeartbeat(contender) + SETTLE_HEARTBEATS);
             for (int i = 0; i < times; i++) {
                 Sample sample = measure(contender);
                 result.samples.add(sample);
-                tell(contender, result, sample);
+                printSample(contender, result, sample);
             }
         } catch (IOException | RuntimeException e) {
             fail(contender, result, e);
         }
         try {
-            contender.end();
+            contender.removeGuest();
         } catch (RuntimeException e) {
             fail(contender, result, e);
         }
     }
 
-    private void fail(Contender contender, Result result, Exception e) {
+    private void fail(MigrationSubject contender, Result result, Exception e) {
         result.failures.add(String.valueOf(e.getMessage()));
         out.println(contender.name() + ": FAILED: " + e.getMessage());
     }
 
-    private static Sample measure(Contender contender) throws IOException {
+    private static Sample measure(MigrationSubject contender) throws IOException {
         contender.prepare();
         long quietFrom = lastHeartbeat(contender);
         Network.Namespace source = contender.host();
@@ -98,7 +98,7 @@ final class MigrateBench {
         sent.begin();
         back.begin();
         long before = lastHeartbeat(contender);
-        Contender.Moved moved = contender.move();
+        MigrationSubject.Moved moved = contender.migrate();
         long wireBytes = sent.workBytes();
         long backBytes = back.workBytes();
         // The log may still lack the target's first output, so wait for two more heartbeats.
@@ -107,12 +107,12 @@ final class MigrateBench {
         return new Sample(moved, verdict, wireBytes, backBytes);
     }
 
-    private static long lastHeartbeat(Contender contender) throws IOException {
+    private static long lastHeartbeat(MigrationSubject contender) throws IOException {
         return contender.log().last().map(Heartbeat::n).orElse(0L);
     }
 
     /** Waits for heartbeat {@code n} and returns {@code n}. */
-    private static long awaitHeartbeat(Contender contender, long n) throws IOException {
+    private static long awaitHeartbeat(MigrationSubject contender, long n) throws IOException {
         LocalCluster.await(contender.name() + "'s guest prints heartbeat " + n, HEARTBEAT_TIMEOUT_MS, () -> {
             try {
                 return lastHeartbeat(contender) >= n;
@@ -123,7 +123,7 @@ final class MigrateBench {
         return n;
     }
 
-    private void tell(Contender contender, Result result, Sample s) {
+    private void printSample(MigrationSubject contender, Result result, Sample s) {
         out.printf(
                 Locale.ROOT,
                 "%-22s %3d: %5d ms, downtime %6.1f ms (baseline %.1f), %6.1f MB on the wire; %s; %s%n",

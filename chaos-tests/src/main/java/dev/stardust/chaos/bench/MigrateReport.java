@@ -89,7 +89,7 @@ final class MigrateReport {
     }
 
     /** Lists the problems, one per line. Empty if there were none. */
-    static String complaints(Map<String, Result> results) {
+    static String problems(Map<String, Result> results) {
         StringBuilder text = new StringBuilder();
         results.forEach((name, r) -> {
             r.failures.forEach(f ->

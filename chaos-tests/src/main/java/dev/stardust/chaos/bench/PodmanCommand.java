@@ -3,7 +3,7 @@ package dev.stardust.chaos.bench;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
-import dev.stardust.chaos.everyday.Answer;
+import dev.stardust.chaos.everyday.CommandResult;
 import dev.stardust.chaos.everyday.Row;
 import dev.stardust.chaos.everyday.Shell;
 import dev.stardust.chaos.report.MachineDescription;
@@ -115,8 +115,8 @@ final class PodmanCommand implements Callable<Integer> {
         ReportTable table = new ReportTable("typed", "Stardust", "podman", "difference");
         int same = 0;
         for (Row row : Row.all()) {
-            Answer ours = stardust.type(row.ours().type());
-            Answer theirs = podman.type(row.podmans().type());
+            CommandResult ours = stardust.type(row.ours().type());
+            CommandResult theirs = podman.type(row.podmans().type());
             row.ours().wrong(ours).ifPresent(text -> wrong.add("Stardust: " + text));
             row.podmans().wrong(theirs).ifPresent(text -> wrong.add("podman: " + text));
             same += row.same() ? 1 : 0;
@@ -128,7 +128,7 @@ final class PodmanCommand implements Callable<Integer> {
         return wrong;
     }
 
-    private static String ms(Answer answer) {
+    private static String ms(CommandResult answer) {
         return answer.ms() + " ms";
     }
 }

@@ -109,7 +109,7 @@ final class QemuPeer implements AutoCloseable {
 
     @Override
     public void close() {
-        External.end(process);
+        External.kill(process);
         try {
             if (qmp != null) {
                 qmp.close();

@@ -8,4 +8,4 @@ package dev.stardust.chaos.bench;
  * @param wireBytes bytes that the source sent, counted at its veth, minus idle traffic
  * @param backBytes bytes that the source received, counted the same way
  */
-record Sample(Contender.Moved moved, GuestVerdict verdict, long wireBytes, long backBytes) {}
+record Sample(MigrationSubject.Moved moved, GuestVerdict verdict, long wireBytes, long backBytes) {}

@@ -84,7 +84,7 @@ final class StateCommand implements Callable<Integer> {
             cluster.form(START_MS);
             Consumer<String> type = command -> Version.today().run(node, cluster.tokenFile(), command.split(" "));
             if (parts.contains(Part.SAVES)) {
-                report.add(new Saves(cluster, type, teardown).measure(rounds));
+                report.add(new SnapshotBench(cluster, type, teardown).measure(rounds));
             }
             if (parts.contains(Part.STARTS) || parts.contains(Part.BOOTS)) {
                 type.accept("image build busybox");
@@ -96,7 +96,7 @@ final class StateCommand implements Callable<Integer> {
                 report.add(boots(type, folder.resolve("boot.yaml")));
             }
             if (parts.contains(Part.LARGE)) {
-                report.add(new LargeStates(cluster, type).measure(rounds));
+                report.add(new LargeCloneBench(cluster, type).measure(rounds));
             }
         }
         report.write(Report.home());

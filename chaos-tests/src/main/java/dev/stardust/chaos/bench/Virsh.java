@@ -64,37 +64,37 @@ final class Virsh implements AutoCloseable {
 
     void measure(int rounds, Timings took) throws IOException {
         String domain = DOMAIN.formatted(folder, GuestSpec.MEMORY_MIB, GuestSpec.commandLine(1));
-        ask("create " + Files.writeString(folder.resolve("peer.xml"), domain));
+        execute("create " + Files.writeString(folder.resolve("peer.xml"), domain));
         for (int round = 0; round <= rounds; round++) {
-            Saves.awaitWork(folder.resolve("virsh.log"));
-            double saveMs = ask("save peer " + folder.resolve("saved"));
-            double backMs = ask("restore " + folder.resolve("saved"));
-            took.add(Saves.SAVE, saveMs);
-            took.add(Saves.BACK, backMs);
+            SnapshotBench.awaitWork(folder.resolve("virsh.log"));
+            double saveMs = execute("save peer " + folder.resolve("saved"));
+            double backMs = execute("restore " + folder.resolve("saved"));
+            took.add(SnapshotBench.SAVE, saveMs);
+            took.add(SnapshotBench.BACK, backMs);
             took.add(
-                    Saves.PAUSE,
+                    SnapshotBench.PAUSE,
                     saveMs + backMs); // The guest does not run from the start of the save until it is restored.
         }
-        ask("destroy peer");
+        execute("destroy peer");
     }
 
     /** Runs a virsh command and returns the duration that virsh reports, in milliseconds. */
-    private double ask(String line) throws IOException {
+    private double execute(String line) throws IOException {
         process.getOutputStream().write((line + "\n").getBytes(StandardCharsets.UTF_8));
         process.getOutputStream().flush();
         asked++;
         LocalCluster.await(
                 "virsh responds",
                 LIMIT_MS,
-                () -> !process.isAlive() || TIME.matcher(said()).results().count() == asked);
-        if (!process.isAlive() || said().contains("error: ")) {
-            throw new ToolException(ToolException.INTERNAL, "virsh failed to run '" + line + "': " + said());
+                () -> !process.isAlive() || TIME.matcher(output()).results().count() == asked);
+        if (!process.isAlive() || output().contains("error: ")) {
+            throw new ToolException(ToolException.INTERNAL, "virsh failed to run '" + line + "': " + output());
         }
         return Double.parseDouble(
-                TIME.matcher(said()).results().toList().get(asked - 1).group(1));
+                TIME.matcher(output()).results().toList().get(asked - 1).group(1));
     }
 
-    private String said() {
+    private String output() {
         try {
             return Files.readString(output, StandardCharsets.ISO_8859_1);
         } catch (IOException e) {
@@ -104,7 +104,7 @@ final class Virsh implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        External.end(process);
+        External.kill(process);
         Path pid = folder.resolve("v/run/qemu/peer.pid");
         if (Files.exists(pid)) {
             ProcessHandle.of(Long.parseLong(Files.readString(pid).strip())).ifPresent(ProcessHandle::destroyForcibly);

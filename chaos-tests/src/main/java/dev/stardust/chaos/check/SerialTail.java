@@ -43,7 +43,7 @@ final class SerialTail implements AutoCloseable {
     /** Reads new output and returns its length in bytes. */
     long poll() {
         try {
-            look();
+            openIfNew();
             long bytes = 0;
             for (Opened file : opened) {
                 bytes += read(file);
@@ -59,7 +59,7 @@ final class SerialTail implements AutoCloseable {
         return opened.stream().map(f -> f.unfinished.toString()).toList();
     }
 
-    private void look() throws IOException {
+    private void openIfNew() throws IOException {
         try {
             Object key = Files.readAttributes(path, BasicFileAttributes.class).fileKey();
             if (opened.stream().noneMatch(f -> f.key.equals(key))) {

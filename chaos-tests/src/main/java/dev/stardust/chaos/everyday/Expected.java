@@ -25,7 +25,7 @@ public record Expected(String type, String out, String err, int code) {
     }
 
     /** Describes the mismatch, if the result is not the expected one. */
-    public Optional<String> wrong(Answer answer) {
+    public Optional<String> wrong(CommandResult answer) {
         boolean pattern = out.length() > 2 && out.startsWith("/") && out.endsWith("/");
         boolean right = answer.code() == code
                 && answer.err().contains(err)

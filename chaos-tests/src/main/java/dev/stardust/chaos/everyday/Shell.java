@@ -56,7 +56,7 @@ public final class Shell {
     }
 
     /** Runs a command line and waits for it to exit. */
-    public Answer type(String line) throws IOException, InterruptedException {
+    public CommandResult type(String line) throws IOException, InterruptedException {
         Path out = folder.resolve("line.out");
         Path err = folder.resolve("line.err");
         ProcessBuilder builder = new ProcessBuilder("sh", "-c", line).directory(folder.toFile());
@@ -68,11 +68,11 @@ public final class Shell {
                 .start();
         if (!process.waitFor(LIMIT_S, TimeUnit.SECONDS)) {
             process.descendants().forEach(ProcessHandle::destroy);
-            External.end(process);
+            External.kill(process);
             throw new ToolException(ToolException.TIMEOUT, line + " did not exit within " + LIMIT_S + " s");
         }
         long ms = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - beganNs);
-        return new Answer(process.exitValue(), text(out), text(err), ms);
+        return new CommandResult(process.exitValue(), text(out), text(err), ms);
     }
 
     private static String text(Path file) throws IOException {

@@ -101,7 +101,8 @@ public final class ChaosCommand implements Callable<Integer> {
     }
 
     /** Nodes get a shim or a small disk only if a fault needs it. */
-    private static Stage stage(Teardown teardown, Path folder, List<Fault> faults, Random random) throws IOException {
+    private static ChaosCluster stage(Teardown teardown, Path folder, List<Fault> faults, Random random)
+            throws IOException {
         Network network = teardown.add(Network.create("sdchaos", "10.213.7."));
         SmallDisks disks = teardown.add(new SmallDisks());
         LocalCluster nodes = teardown.add(new LocalCluster(folder));
@@ -122,13 +123,13 @@ public final class ChaosCommand implements Callable<Integer> {
                 disks.mount(host);
             }
         }
-        nodes.form(Stage.LIMIT_MS);
+        nodes.form(ChaosCluster.LIMIT_MS);
         List<String> vms = deploy(nodes);
-        Pulse pulse = new Pulse(nodes.members(), vms);
+        HeartbeatMonitor pulse = new HeartbeatMonitor(nodes.members(), vms);
         ScheduledExecutorService watch = Daemons.one("pulse");
         teardown.add(watch::shutdownNow);
-        Daemons.every(watch, Stage.LOOK_MS, "the heartbeat monitor", pulse::look);
-        return new Stage(nodes, places, shims, vms, pulse, random);
+        Daemons.every(watch, ChaosCluster.POLL_MS, "the heartbeat monitor", pulse::sample);
+        return new ChaosCluster(nodes, places, shims, vms, pulse, random);
     }
 
     private static List<String> deploy(LocalCluster nodes) {
@@ -140,16 +141,16 @@ public final class ChaosCommand implements Callable<Integer> {
                 + ", memory: 16MiB, restart: always, spread: true, args: rate_mibs=0 hb_ms=200 disk_read=0}]}";
         // On a busy machine, the last host is alive well before it accepts VMs. Retrying is safe, because a failed
         // deployment keeps no VMs.
-        LocalCluster.await("the VMs are deployed", Stage.LIMIT_MS, () -> {
+        LocalCluster.await("the VMs are deployed", ChaosCluster.LIMIT_MS, () -> {
             Jobs.await(api, api.postText("/deployments", file, Map.of()), "deploy", job -> {});
             return true;
         });
         return IntStream.rangeClosed(1, HOSTS).mapToObj(n -> "vm-" + n).toList();
     }
 
-    private ReportTable run(Stage stage, List<Fault> faults) throws IOException, InterruptedException {
+    private ReportTable run(ChaosCluster stage, List<Fault> faults) throws IOException, InterruptedException {
         ReportTable table = new ReportTable("fault", "host", "its VMs", "outcome");
-        stage.settle();
+        stage.awaitHealthy();
         int round = 0;
         for (Fault fault : faults) {
             Member host = atLeader
@@ -160,20 +161,20 @@ public final class ChaosCommand implements Callable<Integer> {
             int its = stage.vmsOn(host).size();
             round++;
             System.out.println("round " + round + ": injecting " + fault + " on " + who);
-            String became = fault.strike(stage, host);
-            stage.settle();
+            String became = fault.inject(stage, host);
+            stage.awaitHealthy();
             table.row(fault.toString(), who, Integer.toString(its), became);
         }
         return table;
     }
 
-    private static String leader(Stage stage) {
+    private static String leader(ChaosCluster stage) {
         ApiClient api = stage.nodes().client(stage.nodes().members().get(0));
         return api.get("/cluster").path("leader").asText();
     }
 
     /** Makes sure that the leader has a VM, because otherwise there would be no failover to observe. */
-    private static Member leaderWithAVm(Stage stage) {
+    private static Member leaderWithAVm(ChaosCluster stage) {
         Member leader = stage.nodes().member(leader(stage));
         if (stage.vmsOn(leader).isEmpty()) {
             ApiClient api = stage.nodes().client(leader);
@@ -186,7 +187,7 @@ public final class ChaosCommand implements Callable<Integer> {
                                     api.post("/vms/" + vm + "/migrate", Map.of("to", leader.name())),
                                     "migrate",
                                     job -> {}));
-            stage.settle();
+            stage.awaitHealthy();
         }
         return leader;
     }

@@ -17,26 +17,26 @@ import java.util.List;
 final class ClockStep {
     private ClockStep() {}
 
-    static String strike(Stage stage, Member host, Duration step) throws IOException, InterruptedException {
+    static String inject(ChaosCluster stage, Member host, Duration step) throws IOException, InterruptedException {
         Shim shim = stage.shims().get(host);
         shim.shiftClock(step);
         requireGuestsRunOn(stage);
-        Probe probe = stage.probe(host);
+        ReadProbe probe = stage.probe(host);
         probe.requireReadOn(host);
         probe.remove();
         requireStepped(host, step);
         // Jump again during the last lease. A deadline based on the wall clock would now be far off.
         shim.shiftClock(step.multipliedBy(2));
-        String became = stage.strike(Blow.CUT_OFF, host);
-        stage.settle();
+        String became = stage.inject(HostFault.CUT_OFF, host);
+        stage.awaitHealthy();
         shim.shiftClock(Duration.ZERO);
         return "VMs kept running; after a network cut, " + became;
     }
 
-    private static void requireGuestsRunOn(Stage stage) throws InterruptedException {
-        Bystanders all = new Bystanders(stage, stage.vms());
-        for (int second = 0; second < Stage.OUTLAST_S; second++) {
-            all.look();
+    private static void requireGuestsRunOn(ChaosCluster stage) throws InterruptedException {
+        UnaffectedVms all = new UnaffectedVms(stage, stage.vms());
+        for (int second = 0; second < ChaosCluster.FAULT_DURATION_S; second++) {
+            all.checkNotRestarted();
             Thread.sleep(1_000);
         }
         all.requireRunning();
@@ -49,7 +49,7 @@ final class ClockStep {
                 .readValue(events.get(events.size() - 1), Happening.class)
                 .atMs();
         require(
-                Math.abs(atMs - System.currentTimeMillis() - step.toMillis()) < Stage.LIMIT_MS,
+                Math.abs(atMs - System.currentTimeMillis() - step.toMillis()) < ChaosCluster.LIMIT_MS,
                 "the injected clock jump had no effect on " + host.name());
     }
 }

@@ -26,20 +26,20 @@ enum Fault {
      * Injects the fault, runs the checks and removes the fault. Returns a description of what happened to the host's
      * VMs.
      */
-    String strike(Stage stage, Member host) throws IOException, InterruptedException {
+    String inject(ChaosCluster stage, Member host) throws IOException, InterruptedException {
         return switch (this) {
-            case CUT_OFF -> stage.strike(Blow.CUT_OFF, host);
-            case DEAFENED -> stage.strike(Blow.DEAFENED, host);
-            case FLAPPING -> stage.strike(Blow.FLAPPING, host);
-            case NODE_KILLED -> stage.strike(Blow.NODE_KILLED, host);
-            case HOST_KILLED -> stage.strike(Blow.HOST_KILLED, host);
-            case NODE_FROZEN -> stage.strike(Blow.NODE_FROZEN, host);
-            case HOST_FROZEN -> stage.strike(Blow.HOST_FROZEN, host);
+            case CUT_OFF -> stage.inject(HostFault.CUT_OFF, host);
+            case DEAFENED -> stage.inject(HostFault.DEAFENED, host);
+            case FLAPPING -> stage.inject(HostFault.FLAPPING, host);
+            case NODE_KILLED -> stage.inject(HostFault.NODE_KILLED, host);
+            case HOST_KILLED -> stage.inject(HostFault.HOST_KILLED, host);
+            case NODE_FROZEN -> stage.inject(HostFault.NODE_FROZEN, host);
+            case HOST_FROZEN -> stage.inject(HostFault.HOST_FROZEN, host);
             case DISK_FULL -> DiskFaults.full(stage, host);
             case DISK_SLOW -> DiskFaults.slow(stage, host);
-            case BITS_FLIPPED -> FlippedBits.strike(stage, host);
-            case CLOCK_AHEAD -> ClockStep.strike(stage, host, STEP);
-            case CLOCK_BACK -> ClockStep.strike(stage, host, STEP.negated());
+            case BITS_FLIPPED -> FlippedBits.inject(stage, host);
+            case CLOCK_AHEAD -> ClockStep.inject(stage, host, STEP);
+            case CLOCK_BACK -> ClockStep.inject(stage, host, STEP.negated());
         };
     }
 

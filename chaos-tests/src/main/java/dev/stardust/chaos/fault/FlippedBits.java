@@ -19,10 +19,10 @@ import java.util.Random;
 final class FlippedBits {
     private FlippedBits() {}
 
-    static String strike(Stage stage, Member host) throws IOException {
+    static String inject(ChaosCluster stage, Member host) throws IOException {
         Member other = stage.otherThan(host);
         // Import on this host. Another importer could keep the chunks, and would never request them from this host.
-        Probe probe = stage.probe(host);
+        ReadProbe probe = stage.probe(host);
         probe.requireReadOn(host); // The host now has all chunks of the image.
         Path segments = host.data().resolve("segments");
         File setAside = segments.resolve("quarantine.json").toFile();

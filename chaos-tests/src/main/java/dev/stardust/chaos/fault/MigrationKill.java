@@ -48,7 +48,7 @@ public final class MigrationKill {
      * Migrates a VM without a kill, and returns the duration of the copy phase in milliseconds. The kills are timed
      * relative to it.
      */
-    public long calmMs(String vm) throws IOException, InterruptedException {
+    public long baselineCopyMs(String vm) throws IOException, InterruptedException {
         Member source = cluster.members().get(0);
         Member target = cluster.members().get(1);
         cluster.run(vm, source, MEMORY_MIB, GUEST);
@@ -117,20 +117,20 @@ public final class MigrationKill {
         try (GuestWatch watch = new GuestWatch(cluster.nodes(), plan.vm())) {
             ApiClient api = cluster.nodes().client(plan.victim() == Victim.LEADER ? source : leader);
             api.post("/vms/" + plan.vm() + "/migrate", Map.of("to", target.name()));
-            if (plan.moment() != Moment.ORDER) {
+            if (plan.moment() != KillPhase.ORDER) {
                 awaitCopying(plan.vm(), target);
             }
-            if (plan.moment() == Moment.PAUSE) {
+            if (plan.moment() == KillPhase.PAUSE) {
                 awaitPause(plan.vm(), source);
             }
             Thread.sleep(plan.delayMs());
-            if (plan.extent() == Extent.HOST) {
+            if (plan.extent() == KillScope.HOST) {
                 LocalCluster.killHost(victim);
             } else {
                 LocalCluster.killNode(victim);
             }
             cluster.nodes().start(victim);
-            KillResult result = judge(plan, source, target, watch);
+            KillResult result = checkRecovery(plan, source, target, watch);
             try {
                 remove(plan.vm());
             } catch (RuntimeException e) {
@@ -140,14 +140,14 @@ public final class MigrationKill {
         }
     }
 
-    private KillResult judge(KillPlan plan, Member source, Member target, GuestWatch watch)
+    private KillResult checkRecovery(KillPlan plan, Member source, Member target, GuestWatch watch)
             throws InterruptedException {
         long begin = System.nanoTime();
         List<String> wrong;
         long ms;
         do {
             Thread.sleep(LOOK_AGAIN_MS);
-            wrong = unsettled(plan, source, target, watch);
+            wrong = inconsistencies(plan, source, target, watch);
             ms = (System.nanoTime() - begin) / 1_000_000;
         } while (!wrong.isEmpty() && ms < JUDGED_AFTER_MS);
         if (wrong.isEmpty()) {
@@ -158,7 +158,7 @@ public final class MigrationKill {
         // If the target host dies before the commit, the guest resumes on the source from its pause, and may repeat a
         // heartbeat.
         boolean wentBack =
-                plan.victim() == Victim.TARGET && plan.extent() == Extent.HOST && outcome.contains(source.name());
+                plan.victim() == Victim.TARGET && plan.extent() == KillScope.HOST && outcome.contains(source.name());
         watch.wrong().stream()
                 .filter(told -> !(wentBack && told.startsWith("two guests printed")))
                 .forEach(wrong::add);
@@ -166,7 +166,7 @@ public final class MigrationKill {
     }
 
     /** Lists the remaining inconsistencies. All nodes must name the same owner, and only that host may run the VM. */
-    private List<String> unsettled(KillPlan plan, Member source, Member target, GuestWatch watch) {
+    private List<String> inconsistencies(KillPlan plan, Member source, Member target, GuestWatch watch) {
         List<String> wrong = new ArrayList<>();
         Set<String> owners = new TreeSet<>();
         JsonNode vm = null;
@@ -221,7 +221,7 @@ public final class MigrationKill {
      * ran there. Sampling can miss a very short run on the target, so the target's start marker is checked too.
      */
     private static boolean mayBeLost(KillPlan plan, String owner, Member source, Member target, GuestWatch watch) {
-        if (plan.extent() == Extent.NODE) {
+        if (plan.extent() == KillScope.NODE) {
             return false;
         }
         return switch (plan.victim()) {
@@ -248,7 +248,7 @@ public final class MigrationKill {
         Map<String, Long> before = watch.written();
         long beat = watch.lastHeartbeat();
         Thread.sleep(WATCH_MS);
-        List<String> wrong = unsettled(plan, source, target, watch);
+        List<String> wrong = inconsistencies(plan, source, target, watch);
         Map<String, Long> after = watch.written();
         Set<String> writing = new HashSet<>();
         after.forEach((host, bytes) -> {

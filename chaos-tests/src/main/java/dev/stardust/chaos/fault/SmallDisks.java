@@ -56,7 +56,7 @@ final class SmallDisks implements AutoCloseable {
         }
     }
 
-    static void makeRoom(Member host) throws IOException {
+    static void freeSpace(Member host) throws IOException {
         Files.delete(host.data().resolve(BALLAST));
     }
 

@@ -42,7 +42,7 @@ final class ConsoleProcess {
      * @param limit the timeout after which the process is killed
      * @return a description of how the process stopped
      */
-    static String run(List<String> command, LabConsole console, Path log, Duration limit, ProcessCare care)
+    static String run(List<String> command, LabConsole console, Path log, Duration limit, ProcessWatchdog care)
             throws IOException {
         List<String> guarded = new ArrayList<>(List.of("setpriv", "--pdeathsig", "KILL", "--"));
         guarded.addAll(command);
@@ -60,7 +60,7 @@ final class ConsoleProcess {
         }
     }
 
-    private static String await(Process process, LabConsole console, Duration limit, ProcessCare care) {
+    private static String await(Process process, LabConsole console, Duration limit, ProcessWatchdog care) {
         long start = System.nanoTime();
         long limitNs = limit.toNanos();
         try {
@@ -72,9 +72,9 @@ final class ConsoleProcess {
                 if (took > limitNs) {
                     return "the process was killed after " + TimeUnit.NANOSECONDS.toSeconds(took) + " s";
                 }
-                if (care.isHopeless(Duration.ofNanos(took))) {
-                    write(process, care.lastQuestion());
-                    if (!care.lastQuestion().isEmpty()) {
+                if (care.shouldKill(Duration.ofNanos(took))) {
+                    write(process, care.diagnosticInput());
+                    if (!care.diagnosticInput().isEmpty()) {
                         process.waitFor(ANSWER_LIMIT.toMillis(), TimeUnit.MILLISECONDS);
                     }
                     return "the process hung and was killed after " + TimeUnit.NANOSECONDS.toSeconds(took) + " s";

@@ -74,7 +74,7 @@ final class LabConsole {
     }
 
     /** The number of non-empty lines received. */
-    synchronized long heard() {
+    synchronized long lineCount() {
         return heard;
     }
 

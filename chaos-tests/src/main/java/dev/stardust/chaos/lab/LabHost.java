@@ -209,6 +209,6 @@ public final class LabHost implements AutoCloseable {
 
     @Override
     public void close() {
-        External.end(qemu);
+        External.kill(qemu);
     }
 }

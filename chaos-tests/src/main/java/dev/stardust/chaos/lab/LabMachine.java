@@ -15,7 +15,7 @@ final class LabMachine {
             "console=ttyS0 quiet panic=-1 mitigations=off no_timer_check tsc=reliable lab.cases=";
 
     /** Monitor commands that dump the CPU state. QEMU's monitor shares standard input with the serial port. */
-    static final String WHERE_IT_STANDS =
+    static final String DUMP_CPU_STATE =
             "\u0001cinfo registers -a\ninfo lapic\ninfo pic\ninfo status\ninfo registers -a\n";
 
     private LabMachine() {}

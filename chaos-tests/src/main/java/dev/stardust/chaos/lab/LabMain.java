@@ -24,7 +24,7 @@ public final class LabMain {
         GuestFiles files = new GuestFiles(
                 Path.of(args[0]), Path.of(args[1]), Path.of(args[2]), Path.of(args[3]), Path.of(args[4]));
         holdVm();
-        sayAlive();
+        startKeepAlive();
         CaseRunner runner = new CaseRunner(files, System.out);
         for (String name : Arrays.asList(args).subList(FILES, args.length)) {
             if (runner.run(LinuxCases.named(name))) {
@@ -35,7 +35,7 @@ public final class LabMain {
         System.exit(0);
     }
 
-    private static void sayAlive() {
+    private static void startKeepAlive() {
         Thread thread = new Thread(
                 () -> {
                     try {

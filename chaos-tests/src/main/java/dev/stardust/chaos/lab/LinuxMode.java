@@ -13,7 +13,7 @@ enum LinuxMode {
     private static final String VARIABLE = "STARDUST_LINUX";
 
     /** The mode that the launcher's {@code --linux} option selected. */
-    static LinuxMode asTold() {
+    static LinuxMode fromEnvironment() {
         return of(System.getenv().getOrDefault(VARIABLE, "auto"));
     }
 

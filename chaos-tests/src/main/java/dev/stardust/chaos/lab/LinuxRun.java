@@ -74,13 +74,13 @@ final class LinuxRun implements AutoCloseable {
 
     private List<Verdict> run(String name, List<LinuxCase> cases, boolean severalCpus) throws IOException {
         LabConsole console = console(cases);
-        LabWatch watch = new LabWatch(console, severalCpus);
+        LabWatchdog watch = new LabWatchdog(console, severalCpus);
         List<Verdict> verdicts = new ArrayList<>(console.verdicts(attempt(name, cases, console, watch)));
         boolean stuck = inLab && verdicts.stream().anyMatch(Verdict::isStuck);
         List<Verdict> ofLab = verdicts.stream()
                 .filter(v -> console.isUnfinished(v.name())
                         ? watch.hung() || stuck || (severalCpus && console.kernelFailed())
-                        : inLab && (v.isStuck() || (severalCpus && v.isAstray())))
+                        : inLab && (v.isStuck() || (severalCpus && v.hasGuestCrashed())))
                 .toList();
         if (!ofLab.isEmpty()) {
             ofLab.forEach(
@@ -89,7 +89,7 @@ final class LinuxRun implements AutoCloseable {
             List<LinuxCase> again =
                     ofLab.stream().map(v -> LinuxCases.named(v.name())).toList();
             LabConsole second = console(again);
-            String end = attempt(name + "-again", again, second, new LabWatch(second, severalCpus));
+            String end = attempt(name + "-again", again, second, new LabWatchdog(second, severalCpus));
             verdicts.addAll(second.verdicts(end));
         }
         return verdicts;
@@ -103,11 +103,12 @@ final class LinuxRun implements AutoCloseable {
         return cases.stream().map(LinuxCase::name).toList();
     }
 
-    private String attempt(String name, List<LinuxCase> cases, LabConsole console, LabWatch watch) throws IOException {
+    private String attempt(String name, List<LinuxCase> cases, LabConsole console, LabWatchdog watch)
+            throws IOException {
         Path log = folder.resolve(name + ".log");
         try (TempFolder work = TempFolder.create(folder, name + "-")) {
             List<String> command = prepare(cases, work.path(), result(cases, work.path()));
-            ProcessCare care = inLab ? watch : took -> false;
+            ProcessWatchdog care = inLab ? watch : took -> false;
             return ConsoleProcess.run(command, console, log, limit(cases), care) + "; the console log is " + log;
         }
     }

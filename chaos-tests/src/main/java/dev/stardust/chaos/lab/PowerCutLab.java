@@ -69,13 +69,13 @@ public final class PowerCutLab implements AutoCloseable {
     /** False if the lab hung. */
     private boolean cut(List<String> command, Consumer<String> lines, BooleanSupplier now) throws IOException {
         LabConsole console = new LabConsole(cases.stream().map(LinuxCase::name).toList(), lines);
-        LabWatch watch = new LabWatch(console, false);
+        LabWatchdog watch = new LabWatchdog(console, false);
         boolean[] cut = new boolean[1];
-        ProcessCare care = new ProcessCare() {
+        ProcessWatchdog care = new ProcessWatchdog() {
             @Override
-            public boolean isHopeless(Duration took) {
+            public boolean shouldKill(Duration took) {
                 cut[0] = now.getAsBoolean();
-                return cut[0] || watch.isHopeless(took);
+                return cut[0] || watch.shouldKill(took);
             }
 
             @Override

@@ -30,7 +30,7 @@ public record Verdict(String name, boolean ok, String detail, List<String> conso
     }
 
     /** Whether the case failed because its guest triple-faulted or caused a KVM internal error. */
-    boolean isAstray() {
+    boolean hasGuestCrashed() {
         return !ok && ASTRAY.matcher(detail).find();
     }
 }

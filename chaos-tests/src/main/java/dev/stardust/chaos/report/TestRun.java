@@ -135,7 +135,7 @@ public final class TestRun {
     }
 
     /** Test classes that were built and are in no report. */
-    List<String> ranNowhere(Path project) throws IOException {
+    List<String> classesNotRun(Path project) throws IOException {
         List<String> missing = new ArrayList<>();
         for (Path module : modules(project)) {
             Path built = module.resolve("target/test-classes");
@@ -162,7 +162,7 @@ public final class TestRun {
         }
     }
 
-    private void tell(PrintStream out) {
+    private void printSummary(PrintStream out) {
         out.println("stardust: tests that ran "
                 + places.entrySet().stream()
                         .map(place -> place.getKey() + ": " + place.getValue())
@@ -175,8 +175,8 @@ public final class TestRun {
     /** Prints the summary. Returns 0 if all expected tests ran and passed. */
     static int judge(Path project, List<String> inLabs, boolean whole, PrintStream out) throws IOException {
         TestRun run = read(project, inLabs);
-        run.tell(out);
-        List<String> missing = whole ? run.ranNowhere(project) : List.of();
+        run.printSummary(out);
+        List<String> missing = whole ? run.classesNotRun(project) : List.of();
         missing.forEach(name -> out.println("stardust: test class did not run: " + name));
         if (whole) {
             Path list = Files.createDirectories(project.resolve("target")).resolve("tests.txt");

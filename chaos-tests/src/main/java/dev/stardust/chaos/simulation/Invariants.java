@@ -16,10 +16,10 @@ import java.util.function.Supplier;
  */
 final class Invariants {
     /** Signals that an invariant was violated. */
-    static final class Breach extends RuntimeException {
+    static final class Violation extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
-        Breach(String what) {
+        Violation(String what) {
             super(what);
         }
     }
@@ -38,7 +38,7 @@ final class Invariants {
 
     void require(boolean holds, Supplier<String> otherwise) {
         if (!holds) {
-            throw new Breach("at " + world.nowNs() / World.MS + " ms " + otherwise.get());
+            throw new Violation("at " + world.nowNs() / World.MS + " ms " + otherwise.get());
         }
     }
 

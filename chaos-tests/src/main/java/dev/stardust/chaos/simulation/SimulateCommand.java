@@ -30,9 +30,9 @@ public final class SimulateCommand implements Callable<Integer> {
     private long first = 1;
 
     /** The first run, among seeds 1 to 1000, that detects the bug. */
-    public static Optional<History> finds(Bug bug) {
+    public static Optional<SimulationRun> finds(Bug bug) {
         return LongStream.rangeClosed(1, 1_000)
-                .mapToObj(seed -> History.of(seed, bug))
+                .mapToObj(seed -> SimulationRun.of(seed, bug))
                 .filter(history -> !history.breach().isEmpty())
                 .findFirst();
     }
@@ -43,11 +43,11 @@ public final class SimulateCommand implements Callable<Integer> {
             throw new ToolException(ToolException.USAGE, "--seeds must be at least 1, not " + seeds);
         }
         long beganNs = System.nanoTime();
-        List<History> all = LongStream.range(first, first + seeds)
+        List<SimulationRun> all = LongStream.range(first, first + seeds)
                 .parallel()
-                .mapToObj(seed -> History.of(seed, Bug.NONE))
+                .mapToObj(seed -> SimulationRun.of(seed, Bug.NONE))
                 .toList();
-        List<History> broken =
+        List<SimulationRun> broken =
                 all.stream().filter(history -> !history.breach().isEmpty()).toList();
         broken.forEach(history -> System.out.println("seed " + history.seed() + ": " + history.breach()));
         System.out.printf(
@@ -55,15 +55,15 @@ public final class SimulateCommand implements Callable<Integer> {
                 "%,d simulations, %,d steps, %,d failovers, %,d hosts removed, %,d chunks copied in %d s:"
                         + " %d violated an invariant%n",
                 seeds,
-                all.stream().mapToLong(History::steps).sum(),
-                all.stream().mapToLong(History::failovers).sum(),
-                all.stream().mapToLong(History::departures).sum(),
-                all.stream().mapToLong(History::copies).sum(),
+                all.stream().mapToLong(SimulationRun::steps).sum(),
+                all.stream().mapToLong(SimulationRun::failovers).sum(),
+                all.stream().mapToLong(SimulationRun::departures).sum(),
+                all.stream().mapToLong(SimulationRun::copies).sum(),
                 TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - beganNs),
                 broken.size());
         boolean found = true;
         for (Bug bug : EnumSet.complementOf(EnumSet.of(Bug.NONE))) {
-            Optional<History> shown = finds(bug);
+            Optional<SimulationRun> shown = finds(bug);
             found &= shown.isPresent();
             System.out.println("injected bug " + bug + ": "
                     + shown.map(history -> "detected with seed " + history.seed() + ", " + history.breach())

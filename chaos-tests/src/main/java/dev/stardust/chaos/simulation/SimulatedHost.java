@@ -99,11 +99,11 @@ final class SimulatedHost {
         return (long) (world.nowNs() * clockRate) + TICK_NS;
     }
 
-    boolean isHeard() {
+    boolean canSend() {
         return nodeRuns && !frozen && !cutOff;
     }
 
-    boolean hears() {
+    boolean canReceive() {
         return nodeRuns && !cutOff && !deaf;
     }
 
@@ -116,7 +116,7 @@ final class SimulatedHost {
     }
 
     /** Wraps a callback so that it is dropped if the node has exited since, and delayed while the node is frozen. */
-    <T> Consumer<T> inThisLife(Consumer<T> hearing) {
+    <T> Consumer<T> whileNodeLives(Consumer<T> hearing) {
         int asked = life;
         return answer -> {
             if (asked == life && frozen) {
@@ -160,7 +160,7 @@ final class SimulatedHost {
     }
 
     /** Shuts the host down permanently. */
-    void endForGood() {
+    void destroy() {
         losePower();
         gone = true;
     }
@@ -170,7 +170,7 @@ final class SimulatedHost {
     }
 
     /** A generation number that changes whenever the node exits. */
-    int life() {
+    int generation() {
         return life;
     }
 
@@ -223,7 +223,7 @@ final class SimulatedHost {
     }
 
     /** Marks a request as pending. Returns false if the same request is already pending. */
-    private boolean begins(String what) {
+    private boolean tryStartRequest(String what) {
         if (waits.getOrDefault(what, 0L) > world.nowNs()) {
             return false;
         }
@@ -261,7 +261,7 @@ final class SimulatedHost {
                 Kind.FENCED.put(id, false),
                 new Op.LeaseRenew(name, Member.LEASE_TTL_MS),
                 new Op.Put(LeaseKeeper.aliveKey(id), boot, name));
-        if (begins("enter")) {
+        if (tryStartRequest("enter")) {
             world.send(this, new Change<>(List.of(world.picture().unchanged(Kind.FENCED, id)), ops, null), applied -> {
                 waits.remove("enter");
                 if (applied && lease == null) {
@@ -305,7 +305,7 @@ final class SimulatedHost {
             Change<?> change = FailoverPlan.change(picture, FailoverPlan.of(picture, Instant.EPOCH), term.getAsLong());
             // One at a time, as in the scheduler's queue, so that each failover sees the capacity that the previous one
             // used.
-            if (!change.then().isEmpty() && begins("failover")) {
+            if (!change.then().isEmpty() && tryStartRequest("failover")) {
                 world.ask(
                         this,
                         world::picture,
@@ -318,7 +318,7 @@ final class SimulatedHost {
     }
 
     private void arm() {
-        if (leased && !picture.find(Kind.FENCED, id).orElse(false) && begins("fence")) {
+        if (leased && !picture.find(Kind.FENCED, id).orElse(false) && tryStartRequest("fence")) {
             fence.next(true, clockNs())
                     .ifPresentOrElse(
                             on -> {
@@ -378,7 +378,7 @@ final class SimulatedHost {
      * start.
      */
     private void start(String vm, long epoch) {
-        if (!leased || !fence.allows(clockNs()) || !begins("start " + vm)) {
+        if (!leased || !fence.allows(clockNs()) || !tryStartRequest("start " + vm)) {
             return;
         }
         setTimer();
@@ -402,10 +402,10 @@ final class SimulatedHost {
         Guest guest = guests.get(vm);
         SimulatedHost other = world.hosts.get(world.random.nextInt(world.hosts.size()));
         if (other == this
-                || !other.isHeard()
-                || !isHeard()
+                || !other.canSend()
+                || !canSend()
                 || !picture.isAt(vm, id, guest.epoch)
-                || !begins("write " + vm)) {
+                || !tryStartRequest("write " + vm)) {
             return;
         }
         long count = ++guest.count;

@@ -188,7 +188,7 @@ final class SimulatedRing {
     }
 
     private void destroy(SimulatedStore store) {
-        store.host.endForGood();
+        store.host.destroy();
         store.chunks.clear();
         requireNoneLost();
     }

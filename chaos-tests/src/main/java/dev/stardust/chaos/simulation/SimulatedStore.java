@@ -23,7 +23,7 @@ import java.util.function.Supplier;
 
 /**
  * The chunk store of a simulated host, in which chunks are just numbers. It replicates chunks and leaves the cluster
- * with the same decision logic as {@code CopyKeeper} and {@link Departures}.
+ * with the same decision logic as {@code ChunkReplicator} and {@link Departures}.
  */
 final class SimulatedStore {
     private static final long LOOK_NS = 2_000 * World.MS;
@@ -49,7 +49,7 @@ final class SimulatedStore {
         this.all = all;
         this.host = host;
         ring = all.ringOf(world.now());
-        world.every(LOOK_NS + world.random.nextLong(World.MS), this::look);
+        world.every(LOOK_NS + world.random.nextLong(World.MS), this::tick);
     }
 
     /** The latest ring that this host knows. */
@@ -59,7 +59,7 @@ final class SimulatedStore {
 
     /** Whether this host accepts chunks from a host that uses the given ring. */
     boolean takes(HashRing theirs) {
-        return host.works() && host.isHeard() && host.hears() && ring.epoch() == theirs.epoch();
+        return host.works() && host.canSend() && host.canReceive() && ring.epoch() == theirs.epoch();
     }
 
     private void learn(HashRing told) {
@@ -77,12 +77,12 @@ final class SimulatedStore {
         }
     }
 
-    private void look() {
+    private void tick() {
         if (!host.works()) {
             return;
         }
-        if (life != host.life()) {
-            life = host.life();
+        if (life != host.generation()) {
+            life = host.generation();
             times = new CopyTimes();
             copies = false;
             leaves = false;
@@ -130,8 +130,8 @@ final class SimulatedStore {
             ended.accept(whole);
             return;
         }
-        Consumer<SimulatedStore> arrives = host.inThisLife(other -> {
-            boolean taken = host.isHeard() && other.takes(by) && !world.isLost();
+        Consumer<SimulatedStore> arrives = host.whileNodeLives(other -> {
+            boolean taken = host.canSend() && other.takes(by) && !world.isLost();
             if (taken) {
                 BitSet batch = due.firstEntry().getValue();
                 batch.and(chunks);
@@ -151,25 +151,25 @@ final class SimulatedStore {
      * Simulates {@code node leave}: hands the chunks over before and after leaving the ring, then discards the disk.
      */
     void leave() {
-        if (!host.works() || life != host.life() || leaves) {
+        if (!host.works() || life != host.generation() || leaves) {
             return;
         }
         leaves = true;
         whileDispensable(picture -> {
             Set<String> others = new HashSet<>(picture.living());
             others.remove(host.id);
-            pass(ring, others, goesOn(this::leaveRing));
+            pass(ring, others, continueIfComplete(this::leaveRing));
         });
     }
 
     private void leaveRing() {
         ask(() -> host.isGone() ? ring : all.leave(host.id), without -> {
             learn(without);
-            pass(without, without.members(), goesOn(() -> whileDispensable(picture -> all.left(this))));
+            pass(without, without.members(), continueIfComplete(() -> whileDispensable(picture -> all.left(this))));
         });
     }
 
-    private Consumer<Boolean> goesOn(Runnable next) {
+    private Consumer<Boolean> continueIfComplete(Runnable next) {
         return whole -> {
             leaves = whole;
             if (whole) {
@@ -193,7 +193,7 @@ final class SimulatedStore {
     /** Asks the leader. If the request times out, the host stays in the cluster. */
     private <T> void ask(Supplier<T> there, Consumer<T> answered) {
         AtomicBoolean over = new AtomicBoolean();
-        Consumer<Optional<T>> first = host.inThisLife(answer -> {
+        Consumer<Optional<T>> first = host.whileNodeLives(answer -> {
             if (!over.getAndSet(true)) {
                 answer.ifPresentOrElse(answered, () -> leaves = false);
             }

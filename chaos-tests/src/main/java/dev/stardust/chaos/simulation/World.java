@@ -65,7 +65,7 @@ final class World implements Registry {
     }
 
     /** While this is on, some messages are delayed by seconds or lost. */
-    void storm(boolean on) {
+    void setUnreliableNetwork(boolean on) {
         stormy = on;
     }
 
@@ -97,17 +97,17 @@ final class World implements Registry {
     private boolean hasMajority() {
         return hosts.stream()
                         .limit(Fence.LEAST_VOTERS)
-                        .filter(SimulatedHost::isHeard)
+                        .filter(SimulatedHost::canSend)
                         .count()
                 > Fence.LEAST_VOTERS / 2;
     }
 
     /** Elects a new leader if needed. An isolated leader still believes that it leads, in its old term. */
     void elect() {
-        if ((leader == null || !leader.isHeard() || !leader.hasTerm()) && hasMajority()) {
+        if ((leader == null || !leader.canSend() || !leader.hasTerm()) && hasMajority()) {
             List<SimulatedHost> voters = hosts.stream()
                     .limit(Fence.LEAST_VOTERS)
-                    .filter(SimulatedHost::isHeard)
+                    .filter(SimulatedHost::canSend)
                     .toList();
             leader = voters.get(random.nextInt(voters.size()));
             leader.leads(++term);
@@ -115,7 +115,7 @@ final class World implements Registry {
     }
 
     boolean isReachedBy(SimulatedHost host) {
-        return host.isHeard() && leader != null && leader.isHeard() && hasMajority();
+        return host.canSend() && leader != null && leader.canSend() && hasMajority();
     }
 
     long delayNs() {
@@ -131,11 +131,11 @@ final class World implements Registry {
         if (!isReachedBy(from) || isLost()) {
             return;
         }
-        Consumer<T> hears = from.inThisLife(answered);
+        Consumer<T> hears = from.whileNodeLives(answered);
         after(delayNs(), () -> {
-            if (leader.isHeard() && hasMajority()) {
+            if (leader.canSend() && hasMajority()) {
                 T answer = there.get();
-                if (from.hears() && !isLost()) {
+                if (from.canReceive() && !isLost()) {
                     after(delayNs(), () -> hears.accept(answer));
                 }
             }

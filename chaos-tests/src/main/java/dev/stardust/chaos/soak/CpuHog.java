@@ -17,7 +17,7 @@ final class CpuHog implements AutoCloseable {
 
     @Override
     public void close() {
-        loops.forEach(External::end);
+        loops.forEach(External::kill);
         loops.clear();
     }
 }

@@ -2,9 +2,9 @@ package dev.stardust.chaos.soak;
 
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
-import dev.stardust.chaos.fault.Extent;
 import dev.stardust.chaos.fault.KillPlan;
 import dev.stardust.chaos.fault.KillResult;
+import dev.stardust.chaos.fault.KillScope;
 import dev.stardust.chaos.fault.MigrationKill;
 import dev.stardust.chaos.fault.TestCluster;
 import dev.stardust.chaos.fault.Victim;
@@ -65,7 +65,7 @@ final class KillsCommand implements Callable<Integer> {
             teardown.add(() -> LocalCluster.deleteTree(folder));
             TestCluster cluster = teardown.add(TestCluster.start(folder, NODES, used));
             MigrationKill kills = new MigrationKill(cluster);
-            long copyMs = kills.calmMs("calm");
+            long copyMs = kills.baselineCopyMs("calm");
             Random random = new Random(used);
             for (int turn = 1; turn <= times; turn++) {
                 killEverybody(kills, copyMs, random, results);
@@ -79,7 +79,7 @@ final class KillsCommand implements Callable<Integer> {
     private static void killEverybody(MigrationKill kills, long copyMs, Random random, List<KillResult> results)
             throws IOException, InterruptedException {
         for (Victim victim : Victim.values()) {
-            for (Extent extent : Extent.values()) {
+            for (KillScope extent : KillScope.values()) {
                 KillPlan plan = KillPlan.random("k" + (results.size() + 1), victim, extent, copyMs, random);
                 KillResult result = kills.run(plan);
                 results.add(result);
@@ -104,11 +104,11 @@ final class KillsCommand implements Callable<Integer> {
                 + " thread or file of the VM, and the VM must not be paused. No sample (one every 5 ms) may"
                 + " find two guests inside KVM_RUN. No heartbeat may be missing or repeated, and the guest"
                 + " must report no error. A VM may be lost only if no complete copy survived.");
-        tell(report, results);
+        addResults(report, results);
         return report;
     }
 
-    private static void tell(Report report, List<KillResult> results) {
+    private static void addResults(Report report, List<KillResult> results) {
         ReportTable table = new ReportTable(
                 "killed",
                 "times",
@@ -119,7 +119,7 @@ final class KillsCommand implements Callable<Integer> {
                 "settled after, worst",
                 "wrong");
         for (Victim victim : Victim.values()) {
-            for (Extent extent : Extent.values()) {
+            for (KillScope extent : KillScope.values()) {
                 List<KillResult> of = results.stream()
                         .filter(r -> r.plan().victim() == victim && r.plan().extent() == extent)
                         .toList();

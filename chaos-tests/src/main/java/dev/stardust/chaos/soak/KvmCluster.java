@@ -153,7 +153,7 @@ final class KvmCluster implements AutoCloseable {
                         ToolException.TIMEOUT, "'" + typed + "' did not exit within " + LIMIT.toSeconds() + " s");
             }
         } finally {
-            External.end(process);
+            External.kill(process);
         }
         String output = Files.readString(out).strip();
         ToolException.require(

@@ -21,7 +21,7 @@ final class LeaseWatch {
     }
 
     /** Processes a response of {@code /nodes}. */
-    void look(String askedNode, JsonNode answer) {
+    void addResponse(String askedNode, JsonNode answer) {
         looks++;
         int alive = 0;
         for (JsonNode host : answer) {

@@ -144,7 +144,7 @@ final class LeasesCommand implements Callable<Integer> {
         for (int i = 0; System.nanoTime() - start < TimeUnit.MILLISECONDS.toNanos(ms); i++) {
             Member asked = cluster.members().get(i % NODES);
             try {
-                watch.look(asked.name(), cluster.client(asked).get("/nodes"));
+                watch.addResponse(asked.name(), cluster.client(asked).get("/nodes"));
             } catch (RuntimeException e) {
                 // This test checks leases, not the API, so a node that is too busy to respond is only counted.
                 watch.unanswered();

@@ -52,7 +52,7 @@ final class KillRounds {
                 return List.of("the workload exited with code " + process.waitFor() + " before it was killed");
             }
         } finally {
-            External.end(process);
+            External.kill(process);
         }
         Path work = Files.createDirectories(folder.resolve("work"));
         return ledger.verify(folder.resolve("store"), work);

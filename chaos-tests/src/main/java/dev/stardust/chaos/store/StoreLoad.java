@@ -16,7 +16,7 @@ import java.util.Random;
 
 /**
  * The workload for chunk store crash tests. Until it is killed, it imports and removes images, writes to a volume
- * ({@link VolumeWork}) and collects garbage concurrently. It prints the start and end of each operation for a {@link
+ * ({@link VolumeWorkload}) and collects garbage concurrently. It prints the start and end of each operation for a {@link
  * Ledger}. Segments are small, so that compaction runs often.
  */
 public final class StoreLoad {
@@ -42,7 +42,7 @@ public final class StoreLoad {
     public static void run(Path folder, FileOpener disk, PrintStream out) throws IOException, InterruptedException {
         try (LocalStore store = open(folder, disk)) {
             StoreLoad workload = new StoreLoad(store, out);
-            workload.say("open");
+            workload.report("open");
             Thread collector = new Thread(workload::collectForEver, "collector");
             collector.setDaemon(true);
             collector.start();
@@ -68,22 +68,22 @@ public final class StoreLoad {
         while (true) {
             if (names.size() < 2 || (names.size() < MOST_IMAGES && random.nextInt(3) > 0)) {
                 String name = TestImage.name(number);
-                say("begin import " + number);
+                report("begin import " + number);
                 byte[] content = TestImage.content(number);
                 store.importImage(
                         name,
                         new StreamData(name, new ByteArrayInputStream(content), content.length),
                         false,
                         Progress.NONE);
-                say("done import " + number);
+                report("done import " + number);
                 names.add(name);
                 number++;
             } else {
                 String name = names.remove(random.nextInt(names.size()));
                 int removed = TestImage.number(name);
-                say("begin remove " + removed);
+                report("begin remove " + removed);
                 store.remove(name);
-                say("done remove " + removed);
+                report("done remove " + removed);
             }
         }
     }
@@ -93,11 +93,11 @@ public final class StoreLoad {
         try {
             while (true) {
                 store.collect(false);
-                say("collected");
+                report("collected");
                 Thread.sleep(random.nextInt(LONGEST_REST_MS));
             }
         } catch (IOException | RuntimeException e) {
-            say("failed: " + e);
+            report("failed: " + e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
@@ -105,15 +105,15 @@ public final class StoreLoad {
 
     private void workOnVolumes() {
         try {
-            new VolumeWork(store, this::say).run();
+            new VolumeWorkload(store, this::report).run();
         } catch (IOException | RuntimeException e) {
-            say("failed: " + e);
+            report("failed: " + e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
     }
 
-    private synchronized void say(String line) {
+    private synchronized void report(String line) {
         out.print("store: " + line + "\n");
         if (out.checkError()) {
             Runtime.getRuntime().halt(1); // The parent process was killed.

@@ -16,7 +16,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Records the volume operations that a {@link VolumeWork} has acknowledged, and verifies after a crash that the volumes
+ * Records the volume operations that a {@link VolumeWorkload} has acknowledged, and verifies after a crash that the volumes
  * reflect them.
  */
 final class VolumeLedger {
@@ -82,8 +82,8 @@ final class VolumeLedger {
     void verify(LocalStore store, List<String> wrong) throws IOException {
         Set<Integer> found = new HashSet<>();
         for (String name : store.volumes().names()) {
-            int clone = VolumeWork.cloneNumber(name);
-            if (name.equals(VolumeWork.DISK)) {
+            int clone = VolumeWorkload.cloneNumber(name);
+            if (name.equals(VolumeWorkload.DISK)) {
                 verifyDisk(store, wrong);
             } else if (!clones.containsKey(clone)) {
                 wrong.add("volume " + name + " still exists, although its removal was acknowledged");
@@ -106,7 +106,7 @@ final class VolumeLedger {
     }
 
     private void verifyDisk(LocalStore store, List<String> wrong) throws IOException {
-        long[] versions = versions(store, VolumeWork.DISK, wrong);
+        long[] versions = versions(store, VolumeWorkload.DISK, wrong);
         Set<Integer> perhaps = begun > 0 ? TestDisk.blocks(begun) : Set.of();
         List<String> blocks = new ArrayList<>();
         for (int b = 0; b < versions.length; b++) {

@@ -27,14 +27,14 @@ class FiguresTest {
 
     @Test
     void memoryAndDiskOfAMigrationAreSummedOverItsRounds() throws IOException {
-        Contender.Moved moved = StardustContender.moved(
+        MigrationSubject.Moved moved = StardustMigration.moved(
                 new ObjectMapper()
                         .readTree(
                                 "{\"totalMs\":700,\"bytes\":9,\"pausedUs\":12000,\"rounds\":["
                                         + "{\"sent\":10,\"zero\":5,\"base\":3,\"same\":1,\"unchanged\":0,\"diskBlocks\":2,\"ms\":600},"
                                         + "{\"sent\":4,\"zero\":0,\"base\":0,\"same\":0,\"unchanged\":2,\"diskBlocks\":1,\"ms\":20}]}"));
         assertEquals(
-                new Contender.Moved(
+                new MigrationSubject.Moved(
                         700,
                         620,
                         14 * 4096,
@@ -53,10 +53,10 @@ class FiguresTest {
         bad.failures.add("the target is gone");
         Map<String, MigrateBench.Result> results = new LinkedHashMap<>();
         results.put("good", good);
-        assertEquals("", MigrateReport.complaints(results));
+        assertEquals("", MigrateReport.problems(results));
         results.put("bad", bad);
         assertEquals(
-                "- bad failed: the target is gone\n- bad: heartbeat 4 follows 2\n", MigrateReport.complaints(results));
+                "- bad failed: the target is gone\n- bad: heartbeat 4 follows 2\n", MigrateReport.problems(results));
         String times = MigrateReport.times(results).toString();
         assertTrue(times.contains("| good | 1 of 1 |"), times);
         assertTrue(times.contains("| bad  | 0 of 2 |"), times);
@@ -64,7 +64,10 @@ class FiguresTest {
 
     private static Sample sample(String wrong) {
         return new Sample(
-                new Contender.Moved(700, 620, 4096, 0, 12_000, ""), new GuestVerdict(15_000, 80, wrong), 5_000, 100);
+                new MigrationSubject.Moved(700, 620, 4096, 0, 12_000, ""),
+                new GuestVerdict(15_000, 80, wrong),
+                5_000,
+                100);
     }
 
     @Test

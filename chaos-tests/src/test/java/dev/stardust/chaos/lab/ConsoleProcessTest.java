@@ -21,7 +21,7 @@ class ConsoleProcessTest {
 
     private final LabConsole console = new LabConsole(List.of("one"));
 
-    private String run(String script, Duration limit, ProcessCare care) throws IOException {
+    private String run(String script, Duration limit, ProcessWatchdog care) throws IOException {
         return ConsoleProcess.run(List.of("sh", "-c", script), console, folder.resolve("log"), limit, care);
     }
 
@@ -51,14 +51,14 @@ class ConsoleProcessTest {
         run(
                 "echo BUG: soft lockup - CPU#0; read question; echo asked $question; exec sleep 600",
                 LONG,
-                new ProcessCare() {
+                new ProcessWatchdog() {
                     @Override
-                    public boolean isHopeless(Duration took) {
+                    public boolean shouldKill(Duration took) {
                         return console.kernelFailed();
                     }
 
                     @Override
-                    public String lastQuestion() {
+                    public String diagnosticInput() {
                         return "why?\n";
                     }
                 });
@@ -67,9 +67,9 @@ class ConsoleProcessTest {
 
     @Test
     void sleepingProcessIsWoken() throws IOException {
-        String end = run("read word; echo case one ok 1 ms, $word", LONG, new ProcessCare() {
+        String end = run("read word; echo case one ok 1 ms, $word", LONG, new ProcessWatchdog() {
             @Override
-            public boolean isHopeless(Duration took) {
+            public boolean shouldKill(Duration took) {
                 return false;
             }
 

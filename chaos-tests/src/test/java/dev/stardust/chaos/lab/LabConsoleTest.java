@@ -49,7 +49,7 @@ class LabConsoleTest {
     @Test
     void keepAliveLinesAreCountedButNotShown() {
         lines("case one begin", LabConsole.ALIVE + "\r", "| why", "case one FAILED 5 ms: because");
-        assertEquals(4, console.heard());
+        assertEquals(4, console.lineCount());
         assertEquals(
                 new Verdict("one", false, "5 ms: because", List.of("| why")),
                 console.verdicts("").get(0));
@@ -59,47 +59,47 @@ class LabConsoleTest {
 
     @Test
     void aLabHangsWhenItIsSilentForLong() {
-        LabWatch watch = new LabWatch(console, false);
+        LabWatchdog watch = new LabWatchdog(console, false);
         lines("SeaBIOS");
-        assertFalse(watch.isHopeless(Duration.ofSeconds(1)));
-        assertFalse(watch.isHopeless(Duration.ofSeconds(90)));
+        assertFalse(watch.shouldKill(Duration.ofSeconds(1)));
+        assertFalse(watch.shouldKill(Duration.ofSeconds(90)));
         lines(LabConsole.ALIVE, "soft lockup");
-        assertFalse(watch.isHopeless(Duration.ofSeconds(91)));
-        assertFalse(watch.isHopeless(Duration.ofSeconds(181)));
+        assertFalse(watch.shouldKill(Duration.ofSeconds(91)));
+        assertFalse(watch.shouldKill(Duration.ofSeconds(181)));
         assertFalse(watch.hung());
-        assertTrue(watch.isHopeless(Duration.ofSeconds(182)));
+        assertTrue(watch.shouldKill(Duration.ofSeconds(182)));
         assertTrue(watch.hung());
     }
 
     @Test
     void sleepingLabIsWokenPeriodically() {
-        LabWatch watch = new LabWatch(console, false);
+        LabWatchdog watch = new LabWatchdog(console, false);
         lines("lab: up after 4 s");
-        assertFalse(watch.isHopeless(Duration.ofSeconds(5)));
+        assertFalse(watch.shouldKill(Duration.ofSeconds(5)));
         assertEquals("", watch.wake(Duration.ofSeconds(25)));
         assertEquals("\n", watch.wake(Duration.ofSeconds(26)));
         assertEquals("", watch.wake(Duration.ofSeconds(30)));
         assertEquals("\n", watch.wake(Duration.ofSeconds(31)));
         lines("", "\r");
-        assertFalse(watch.isHopeless(Duration.ofSeconds(32)));
+        assertFalse(watch.shouldKill(Duration.ofSeconds(32)));
         assertEquals("\n", watch.wake(Duration.ofSeconds(36)), "its echo is no word of the program");
         lines(LabConsole.ALIVE);
-        assertFalse(watch.isHopeless(Duration.ofSeconds(37)));
+        assertFalse(watch.shouldKill(Duration.ofSeconds(37)));
         assertEquals("", watch.wake(Duration.ofSeconds(42)));
     }
 
     @Test
     void softLockupMarksAMultiCpuLabAsHung() {
-        LabWatch watch = new LabWatch(console, true);
+        LabWatchdog watch = new LabWatchdog(console, true);
         lines("soft lockup");
-        assertTrue(watch.isHopeless(Duration.ofSeconds(1)));
+        assertTrue(watch.shouldKill(Duration.ofSeconds(1)));
     }
 
     @Test
     void finishedLabIsNotConsideredHung() {
-        LabWatch watch = new LabWatch(console, true);
+        LabWatchdog watch = new LabWatchdog(console, true);
         lines("soft lockup", "case one ok 1 ms", "case two ok 1 ms");
-        assertFalse(watch.isHopeless(Duration.ofSeconds(200)));
+        assertFalse(watch.shouldKill(Duration.ofSeconds(200)));
     }
 
     @Test
@@ -119,10 +119,10 @@ class LabConsoleTest {
 
     @Test
     void onlyKvmExitErrorsCountAsEmulationFaults() {
-        assertTrue(new Verdict("a", false, "reason=KVM_EXIT_SHUTDOWN (triple fault)", List.of()).isAstray());
-        assertTrue(new Verdict("a", false, "reason=KVM_EXIT_INTERNAL_ERROR (suberror 1)", List.of()).isAstray());
-        assertFalse(new Verdict("a", true, "ended by KVM_EXIT_SHUTDOWN as it should", List.of()).isAstray());
-        assertFalse(new Verdict("a", false, "the disk holds something else", List.of()).isAstray());
+        assertTrue(new Verdict("a", false, "reason=KVM_EXIT_SHUTDOWN (triple fault)", List.of()).hasGuestCrashed());
+        assertTrue(new Verdict("a", false, "reason=KVM_EXIT_INTERNAL_ERROR (suberror 1)", List.of()).hasGuestCrashed());
+        assertFalse(new Verdict("a", true, "ended by KVM_EXIT_SHUTDOWN as it should", List.of()).hasGuestCrashed());
+        assertFalse(new Verdict("a", false, "the disk holds something else", List.of()).hasGuestCrashed());
     }
 
     @Test

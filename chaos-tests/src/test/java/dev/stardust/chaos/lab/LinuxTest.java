@@ -48,7 +48,7 @@ class LinuxTest {
 
     @BeforeAll
     static void start() throws IOException {
-        run = new LinuxRun(LinuxMode.asTold(), FOLDER);
+        run = new LinuxRun(LinuxMode.fromEnvironment(), FOLDER);
         System.out.println("LinuxTest: guests run in " + run.place() + ", consoles are kept in " + FOLDER);
         if (!ONLY.isEmpty()) {
             System.out.println("LinuxTest: only " + ONLY + ", as STARDUST_LINUX_CASES says");

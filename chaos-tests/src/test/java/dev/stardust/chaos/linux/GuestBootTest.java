@@ -126,7 +126,7 @@ class GuestBootTest {
                 for (String mount : List.of("/dev/pts", "/dev/shm", "/run", "/sys/fs/cgroup")) {
                     assertTrue(shell(agent, "mount").contains(" on " + mount + " type "), mount);
                 }
-                assertThrows(AgentException.class, () -> await(agent.attach(new Said())));
+                assertThrows(AgentException.class, () -> await(agent.attach(new CapturedOutput())));
                 await(agent.startWorkload(
                         workload(), Map.of("password", "swordfish".getBytes(StandardCharsets.US_ASCII))));
             }
@@ -152,16 +152,16 @@ class GuestBootTest {
         AgentException second =
                 assertThrows(AgentException.class, () -> await(agent.startWorkload(GuestCommand.of("true"), Map.of())));
         assertEquals(AgentException.BUSY, second.errno());
-        Said first = new Said();
+        CapturedOutput first = new CapturedOutput();
         Execution attached = first.of(await(agent.attach(first)));
-        Said other = new Said();
+        CapturedOutput other = new CapturedOutput();
         Execution leaving = other.of(await(agent.attach(other)));
         leaving.kill();
         await(attached.write("typed\n".getBytes(StandardCharsets.US_ASCII)));
         assertEquals(new ExitStatus(3, 0), await(attached.exit()));
         assertEquals("1000\nswordfish\n400 1000\nb c\ngot typed\n", first.output());
         assertEquals("wrong\n", first.errorOutput());
-        Said late = new Said();
+        CapturedOutput late = new CapturedOutput();
         assertEquals(3, await(late.of(await(agent.attach(late))).exit()).code());
         assertEquals(first.output(), late.output());
         WorkloadStatus status = await(agent.workloadStatus());
@@ -218,7 +218,7 @@ class GuestBootTest {
                 assertNotEquals(GuestDisk.MACHINE_ID, shell(agent, "cat /etc/machine-id"));
                 assertEquals("new\n", shell(agent, "cat /etc/ssh/ssh_host_rsa_key"));
                 await(agent.startWorkload(GuestCommand.of("cat", "/run/secrets/a"), Map.of("a", new byte[] {'x'})));
-                Said said = new Said();
+                CapturedOutput said = new CapturedOutput();
                 assertEquals(0, await(said.of(await(agent.attach(said))).exit()).code());
                 assertEquals("x", said.output());
             }

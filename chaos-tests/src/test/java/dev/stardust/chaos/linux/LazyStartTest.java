@@ -107,7 +107,7 @@ class LazyStartTest {
         int heldAt = new String(bundle, StandardCharsets.ISO_8859_1)
                 .indexOf(new String(goods, 20 << 20, 32, StandardCharsets.ISO_8859_1));
         assertTrue(heldAt > 0);
-        try (StingyServer server = new StingyServer(bundle, heldAt)) {
+        try (ThrottlingServer server = new ThrottlingServer(bundle, heldAt)) {
             Future<Cli.Answer> run = beside.submit(() -> there("run", server.address(), "--host", "else-1"));
             if (ArrivingRam.isPossible()) {
                 await("ready", "true");
@@ -169,7 +169,7 @@ class LazyStartTest {
         byte[] bundle = packed("lazy");
         byte[] bad = bundle.clone();
         bad[bad.length / 3] ^= 1;
-        try (StingyServer server = new StingyServer(bad, bad.length / 3)) {
+        try (ThrottlingServer server = new ThrottlingServer(bad, bad.length / 3)) {
             Future<Cli.Answer> run = beside.submit(() -> there("run", server.address()));
             await("reason", WAITING);
             server.letGo();
@@ -180,7 +180,7 @@ class LazyStartTest {
             assertEquals(
                     List.of(), List.of(node.data().resolve("bases").toFile().list()));
         }
-        try (StingyServer server = new StingyServer(bundle, bad.length / 3)) {
+        try (ThrottlingServer server = new ThrottlingServer(bundle, bad.length / 3)) {
             Future<Cli.Answer> run = beside.submit(() -> there("run", server.address()));
             await("reason", WAITING);
             LocalCluster.killNode(node);

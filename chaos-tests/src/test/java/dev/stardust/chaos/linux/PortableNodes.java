@@ -106,20 +106,20 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
 
     /** {@code stardust run} on {@link #HYPERVISOR}. */
     Cli.Answer run(String... words) throws Exception {
-        return cli.run(runWords(words));
+        return cli.run(runArguments(words));
     }
 
     /** {@code stardust run} on QEMU, for tests of behaviour that only QEMU has. */
     Cli.Answer runOnQemu(String... words) throws Exception {
-        return cli.run(runWordsOn("qemu", words));
+        return cli.run(runArgumentsOn("qemu", words));
     }
 
     /** The arguments of {@link #run}. */
-    static String[] runWords(String... words) {
-        return runWordsOn(HYPERVISOR, words);
+    static String[] runArguments(String... words) {
+        return runArgumentsOn(HYPERVISOR, words);
     }
 
-    private static String[] runWordsOn(String hypervisor, String... words) {
+    private static String[] runArgumentsOn(String hypervisor, String... words) {
         List<String> all = new ArrayList<>(List.of("run", "--hypervisor", hypervisor));
         Collections.addAll(all, words);
         return all.toArray(String[]::new);

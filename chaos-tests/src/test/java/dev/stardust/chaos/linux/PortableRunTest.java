@@ -55,8 +55,8 @@ class PortableRunTest {
     @Timeout(900)
     void interactiveDebianShellHandlesInputInterruptsAndExitCode() throws Exception {
 
-        List<String> command =
-                Cli.command(List.of(), PortableNodes.runWords("--rm", "-it", "--name", "shell", pair.debian(), "bash"));
+        List<String> command = Cli.command(
+                List.of(), PortableNodes.runArguments("--rm", "-it", "--name", "shell", pair.debian(), "bash"));
         String line = Stream.concat(
                         Stream.of("stty cols 91 rows 33; exec"),
                         command.stream().map(word -> "'" + word + "'"))
@@ -290,7 +290,7 @@ class PortableRunTest {
         Cli.Answer answer = pair.cli()
                 .fed(
                         input,
-                        PortableNodes.runWords(
+                        PortableNodes.runArguments(
                                 "--rm",
                                 "-i",
                                 "-e",

@@ -102,12 +102,12 @@ class PortableUpkeepTest {
                                 + " command: [sh, -c, 'echo born >>/data/lives; sync; exec sleep 1000'], volumes: [{name: own, path: /data, size: 64MiB}]}")
                 .ok();
         Member doomed = nodes.member("node-3");
-        operator.awaitGuarded("db");
+        operator.awaitFailoverReady("db");
         LocalCluster.await("VM pet is ready", Operator.LIMIT_MS, () -> operator.of("pet", "ready")
                 .equals("true"));
         operator.shell("pet", "until test -s /data/lives; do sleep 0.1; done; echo kept >/data/lives");
         operator.out("snapshot create pet");
-        operator.awaitGuarded("pet");
+        operator.awaitFailoverReady("pet");
         LocalCluster.await("VM db has flushed 30 numbers", Operator.LIMIT_MS, () -> flushed(doomed) >= 30);
 
         LocalCluster.killHost(doomed);

@@ -122,7 +122,7 @@ final class QemuGuest implements AutoCloseable {
 
     /** Runs a shell script in the guest and returns its output. */
     static String shell(GuestAgent agent, String script) throws Exception {
-        Said said = new Said();
+        CapturedOutput said = new CapturedOutput();
         Execution execution = said.of(await(agent.start(GuestCommand.of("sh", "-c", script), said)));
         ExitStatus status = await(execution.exit());
         return said.output() + said.errorOutput() + (status.code() == 0 ? "" : "exit " + status.code());
@@ -146,6 +146,6 @@ final class QemuGuest implements AutoCloseable {
 
     @Override
     public void close() {
-        External.end(process);
+        External.kill(process);
     }
 }

@@ -46,7 +46,7 @@ class SystemsTest {
         pair.remove("system");
     }
 
-    private static void bring(String name, String boot) throws Exception {
+    private static void importImage(String name, String boot) throws Exception {
         String recipe = Sha256.of(Files.readString(MAKER)).substring(0, 8);
         Path file = Files.createDirectories(BuildCache.folder().resolve("systems-" + recipe))
                 .resolve(name);
@@ -65,7 +65,7 @@ class SystemsTest {
     @CsvSource({"scratch, a program of user 65534", "distroless, nonroot", "musl, a program of user 0", "debian, amd64"
     })
     void aContainerRunsItsCommand(String name, String says) throws Exception {
-        bring(name, "--boot");
+        importImage(name, "--boot");
         assertEquals(new Cli.Answer(0, says + "\n", ""), pair.run("--rm", "of-" + name));
     }
 
@@ -79,10 +79,10 @@ class SystemsTest {
         "arch-like, systemctl is-active multi-user.target"
     })
     void systemBootsWithItsOwnInitAndKeepsItsData(String name, String isUp, @TempDir Path folder) throws Exception {
-        bring(name, "--boot");
+        importImage(name, "--boot");
         boolean seeded = name.equals("cloud");
         if (seeded) {
-            bring("seed", "--no-boot");
+            importImage("seed", "--no-boot");
         }
         String vm = SYSTEM.formatted(name, seeded ? "{image: of-seed, readonly: true}" : "");
         pair.cli()

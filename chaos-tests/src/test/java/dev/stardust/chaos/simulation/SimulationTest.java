@@ -11,20 +11,20 @@ import org.junit.jupiter.api.Test;
 class SimulationTest {
     @Test
     void invariantsHoldInHistoriesWithHostFailures() {
-        List<History> all = LongStream.rangeClosed(1, 40)
-                .mapToObj(seed -> History.of(seed, Bug.NONE))
+        List<SimulationRun> all = LongStream.rangeClosed(1, 40)
+                .mapToObj(seed -> SimulationRun.of(seed, Bug.NONE))
                 .toList();
         assertEquals(
                 List.of(),
                 all.stream().filter(history -> !history.breach().isEmpty()).toList());
-        assertTrue(all.stream().mapToInt(History::failovers).sum() > all.size());
-        assertTrue(all.stream().mapToInt(History::departures).sum() > all.size());
-        assertTrue(all.stream().mapToInt(History::copies).sum() > all.size());
+        assertTrue(all.stream().mapToInt(SimulationRun::failovers).sum() > all.size());
+        assertTrue(all.stream().mapToInt(SimulationRun::departures).sum() > all.size());
+        assertTrue(all.stream().mapToInt(SimulationRun::copies).sum() > all.size());
     }
 
     @Test
     void aSeedRepeatsItsHistory() {
-        assertEquals(History.of(7, Bug.NONE), History.of(7, Bug.NONE));
+        assertEquals(SimulationRun.of(7, Bug.NONE), SimulationRun.of(7, Bug.NONE));
     }
 
     @Test

@@ -22,7 +22,7 @@ class LeaseWatchTest {
     @Test
     void nothingIsReportedWhenAllHostsAreAlive() throws IOException {
         LeaseWatch watch = new LeaseWatch(3);
-        watch.look("node-1", hosts("alive", "alive", "alive"));
+        watch.addResponse("node-1", hosts("alive", "alive", "alive"));
         watch.unanswered();
         assertEquals(List.of(), watch.seen());
         assertEquals(2, watch.looks());
@@ -32,8 +32,8 @@ class LeaseWatchTest {
     @Test
     void deadOrMissingHostIsReported() throws IOException {
         LeaseWatch watch = new LeaseWatch(3);
-        watch.look("node-1", hosts("alive", "dead", "alive"));
-        watch.look("node-2", hosts("alive", "alive"));
+        watch.addResponse("node-1", hosts("alive", "dead", "alive"));
+        watch.addResponse("node-2", hosts("alive", "alive"));
         assertEquals(List.of("node-1 reports that node-2 is dead", "node-2 knows 2 hosts, not 3"), watch.seen());
     }
 

@@ -27,17 +27,17 @@ public final class ArrivingFile implements AutoCloseable {
     public static final String END = ".arriving";
 
     /** Readers map each piece separately, and Linux limits a process to 65,530 mappings. */
-    static final int MOST_PIECES = 16_384;
+    static final int MAX_PIECES = 16_384;
 
-    private static final byte[] BEGIN = "SDARRIVE\1\0\0\0".getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] MAGIC = "SDARRIVE\1\0\0\0".getBytes(StandardCharsets.US_ASCII);
     private static final int WHOLE_AT = 13;
     private static final int PIECES_AT = 16;
-    private static final int LEAST_SHIFT = 16;
+    private static final int MIN_SHIFT = 16;
 
     private final Manifest manifest;
     private final int shift;
     private final BitSet lacking = new BitSet();
-    private final NativeBuffer yes = new NativeBuffer(1);
+    private final NativeBuffer presentFlag = new NativeBuffer(1);
     private final NativeFile data;
     private final NativeFile here;
 
@@ -46,16 +46,16 @@ public final class ArrivingFile implements AutoCloseable {
         this.manifest = manifest;
         shift = shift(manifest);
         byte[] marks = Files.readAllBytes(here(file));
-        if (marks.length != PIECES_AT + MOST_PIECES
-                || !Arrays.equals(marks, 0, BEGIN.length, BEGIN, 0, BEGIN.length)
-                || marks[BEGIN.length] != shift) {
+        if (marks.length != PIECES_AT + MAX_PIECES
+                || !Arrays.equals(marks, 0, MAGIC.length, MAGIC, 0, MAGIC.length)
+                || marks[MAGIC.length] != shift) {
             throw new IOException(
                     here(file) + " is damaged or was written by another version: stop the VMs that use it");
         }
-        for (int piece = 0; piece < MOST_PIECES; piece++) {
+        for (int piece = 0; piece < MAX_PIECES; piece++) {
             lacking.set(piece, marks[PIECES_AT + piece] == 0);
         }
-        yes.buffer().put(0, (byte) 1);
+        presentFlag.buffer().put(0, (byte) 1);
         data = NativeFile.openWrite(file);
         try {
             here = NativeFile.openWrite(here(file));
@@ -70,8 +70,8 @@ public final class ArrivingFile implements AutoCloseable {
         delete(file);
         int shift = shift(manifest);
         ByteBuffer marks =
-                ByteBuffer.allocate(PIECES_AT + MOST_PIECES).put(BEGIN).put((byte) shift);
-        for (int piece = 0; piece < MOST_PIECES; piece++) {
+                ByteBuffer.allocate(PIECES_AT + MAX_PIECES).put(MAGIC).put((byte) shift);
+        for (int piece = 0; piece < MAX_PIECES; piece++) {
             marks.put(PIECES_AT + piece, (byte)
                     (extents(manifest, shift, piece).findAny().isEmpty() ? 1 : 0));
         }
@@ -111,7 +111,7 @@ public final class ArrivingFile implements AutoCloseable {
     }
 
     private static int shift(Manifest manifest) {
-        return Math.max(LEAST_SHIFT, Long.SIZE - Long.numberOfLeadingZeros((manifest.sizeBytes() - 1) / MOST_PIECES));
+        return Math.max(MIN_SHIFT, Long.SIZE - Long.numberOfLeadingZeros((manifest.sizeBytes() - 1) / MAX_PIECES));
     }
 
     private static IntStream extents(Manifest manifest, int shift, long piece) {
@@ -144,12 +144,12 @@ public final class ArrivingFile implements AutoCloseable {
         } finally {
             Reference.reachabilityFence(scratch);
         }
-        here.write(PIECES_AT + (long) piece, yes.address(), 1);
+        here.write(PIECES_AT + (long) piece, presentFlag.address(), 1);
     }
 
     /** Marks the file as complete and syncs it. */
     void finish() throws IOException {
-        here.write(WHOLE_AT, yes.address(), 1);
+        here.write(WHOLE_AT, presentFlag.address(), 1);
         data.sync();
     }
 

@@ -39,11 +39,11 @@ public final class DiskArrivals implements AutoCloseable {
      * The limit of concurrent requests per disk for extents that readers wait for. One prefetch request runs in
      * addition.
      */
-    private static final int AT_ONCE = 4;
+    private static final int MAX_CONCURRENT_FETCHES = 4;
 
     private static final int BATCH = 64;
     private static final long TICK_MS = 1_000;
-    private static final long TELL_AGAIN_NS = TimeUnit.MINUTES.toNanos(1);
+    private static final long LOG_INTERVAL_NS = TimeUnit.MINUTES.toNanos(1);
 
     private final ChunkStore store;
     private final ChunkTier source;
@@ -61,7 +61,7 @@ public final class DiskArrivals implements AutoCloseable {
     /** A disk with missing chunks. Each of its readers has its own extent map. */
     private static final class Disk {
         private final Manifest manifest;
-        private final ArrivalOrder order;
+        private final FetchOrder order;
         private final Map<Path, ArrivingMap> maps = new HashMap<>();
         private int awaitedUnderWay;
         private boolean aheadUnderWay;
@@ -69,7 +69,7 @@ public final class DiskArrivals implements AutoCloseable {
         /** When a fetch failure was last logged; 0 if the last fetch succeeded. */
         private long troubleNs;
 
-        Disk(Manifest manifest, ArrivalOrder order) {
+        Disk(Manifest manifest, FetchOrder order) {
             this.manifest = manifest;
             this.order = order;
         }
@@ -112,15 +112,15 @@ public final class DiskArrivals implements AutoCloseable {
     private void add(Path extents, ArrivingMap map, ChunkId root, Manifest manifest) {
         BitSet lacking = new BitSet();
         for (int i = 0; i < manifest.count(); i++) {
-            lacking.set(i, !note(manifest, i, Set.of(map)));
+            lacking.set(i, !recordLocation(manifest, i, Set.of(map)));
         }
         Disk disk = disks.computeIfAbsent(
-                root, id -> new Disk(manifest, new ArrivalOrder(lacking, quietNs, System.nanoTime())));
+                root, id -> new Disk(manifest, new FetchOrder(lacking, quietNs, System.nanoTime())));
         ArrivingMap before = disk.maps.put(extents, map);
         if (before != null) {
             close(before);
         }
-        goOn(disk);
+        startFetches(disk);
     }
 
     /** Gives priority to extents that readers are waiting for. Unknown disks and extents are ignored. */
@@ -133,12 +133,12 @@ public final class DiskArrivals implements AutoCloseable {
         order(root, order -> order.expect(extents));
     }
 
-    private void order(ChunkId root, Consumer<ArrivalOrder> change) {
+    private void order(ChunkId root, Consumer<FetchOrder> change) {
         loop.execute(() -> {
             Disk disk = disks.get(root);
             if (disk != null) {
                 change.accept(disk.order);
-                goOn(disk);
+                startFetches(disk);
             }
         });
     }
@@ -159,7 +159,7 @@ public final class DiskArrivals implements AutoCloseable {
 
     /** Runs periodically: retries failed fetches and drops the disks that are complete. */
     private void tick() {
-        disks.values().forEach(this::goOn);
+        disks.values().forEach(this::startFetches);
         disks.values().removeIf(disk -> {
             boolean whole = disk.order.isEmpty() && disk.awaitedUnderWay == 0 && !disk.aheadUnderWay;
             if (whole) {
@@ -170,45 +170,45 @@ public final class DiskArrivals implements AutoCloseable {
     }
 
     /** Starts the next fetches, unless the request limit is reached or the disk has no readers. */
-    private void goOn(Disk disk) {
+    private void startFetches(Disk disk) {
         if (disk.maps.isEmpty()) {
             return;
         }
-        while (disk.awaitedUnderWay < AT_ONCE) {
+        while (disk.awaitedUnderWay < MAX_CONCURRENT_FETCHES) {
             int[] batch = disk.order.takeAwaited(BATCH);
             if (batch.length == 0) {
                 break;
             }
             disk.awaitedUnderWay++;
-            bring(disk, batch, came -> {
+            fetch(disk, batch, came -> {
                 disk.awaitedUnderWay--;
-                goOn(disk); // If the fetch failed, readers that still wait request the extents again.
+                startFetches(disk); // If the fetch failed, readers that still wait request the extents again.
             });
         }
-        int[] batch = disk.aheadUnderWay ? new int[0] : disk.order.takeAhead(BATCH, System.nanoTime());
+        int[] batch = disk.aheadUnderWay ? new int[0] : disk.order.takePrefetch(BATCH, System.nanoTime());
         if (batch.length > 0) {
             disk.aheadUnderWay = true;
-            bring(disk, batch, came -> {
+            fetch(disk, batch, came -> {
                 disk.aheadUnderWay = false;
                 if (came) {
-                    goOn(disk);
+                    startFetches(disk);
                 }
             });
         }
     }
 
     /** @param then receives whether the whole batch was fetched */
-    private void bring(Disk disk, int[] batch, Consumer<Boolean> then) {
+    private void fetch(Disk disk, int[] batch, Consumer<Boolean> then) {
         Set<ChunkId> ids = IntStream.of(batch).mapToObj(disk.manifest::id).collect(Collectors.toSet());
         CompletionStage<Void> unused = source.bring(ids)
                 .handleAsync(
                         (done, failure) -> {
                             for (int extent : batch) {
-                                if (!note(disk.manifest, extent, disk.maps.values())) {
-                                    disk.order.giveBack(extent);
+                                if (!recordLocation(disk.manifest, extent, disk.maps.values())) {
+                                    disk.order.requeue(extent);
                                 }
                             }
-                            tell(disk, failure);
+                            logFetchResult(disk, failure);
                             then.accept(failure == null);
                             return null;
                         },
@@ -216,7 +216,7 @@ public final class DiskArrivals implements AutoCloseable {
     }
 
     /** Records the location of an extent's chunk in the maps. Returns whether the chunk is on this host. */
-    private boolean note(Manifest manifest, int extent, Collection<ArrivingMap> maps) {
+    private boolean recordLocation(Manifest manifest, int extent, Collection<ArrivingMap> maps) {
         boolean[] here = {false};
         try {
             store.locating(() -> {
@@ -233,11 +233,11 @@ public final class DiskArrivals implements AutoCloseable {
     }
 
     /** Logs failures at most once a minute, and logs the recovery once. */
-    private static void tell(Disk disk, Throwable failure) {
+    private static void logFetchResult(Disk disk, Throwable failure) {
         if (failure == null && disk.troubleNs != 0) {
             disk.troubleNs = 0;
             LOG.info("lazy loading of disk {} has resumed", disk.maps.keySet());
-        } else if (failure != null && (disk.troubleNs == 0 || System.nanoTime() - disk.troubleNs > TELL_AGAIN_NS)) {
+        } else if (failure != null && (disk.troubleNs == 0 || System.nanoTime() - disk.troubleNs > LOG_INTERVAL_NS)) {
             disk.troubleNs = System.nanoTime();
             LOG.warn(
                     "cannot fetch the missing chunks of disk {}, retrying: {}",

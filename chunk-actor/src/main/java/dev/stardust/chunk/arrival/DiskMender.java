@@ -81,10 +81,11 @@ public final class DiskMender implements AutoCloseable {
                     "a guest is waiting for an unreadable chunk, fetching a replica from another host: {}",
                     e.getMessage());
         }
-        var unused = source.bring(Set.of(id)).whenCompleteAsync((brought, failure) -> tell(id, failure), thread);
+        var unused =
+                source.bring(Set.of(id)).whenCompleteAsync((brought, failure) -> publishResult(id, failure), thread);
     }
 
-    private void tell(ChunkId id, Throwable failure) {
+    private void publishResult(ChunkId id, Throwable failure) {
         underWay.remove(id);
         if (failure != null) {
             LOG.error(

@@ -31,8 +31,8 @@ import org.slf4j.LoggerFactory;
 public final class MemoryArrival implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MemoryArrival.class);
     private static final long BATCH_BYTES = 2 << 20;
-    private static final long LOOK_NS = TimeUnit.MICROSECONDS.toNanos(300);
-    private static final int MOST_AWAITED = 64;
+    private static final long POLL_INTERVAL_NS = TimeUnit.MICROSECONDS.toNanos(300);
+    private static final int MAX_AWAITED = 64;
     private static final long RETRY_NS = TimeUnit.SECONDS.toNanos(1);
 
     /** Receives progress events. It is called on the loading threads and must not block. */
@@ -62,11 +62,11 @@ public final class MemoryArrival implements AutoCloseable {
 
     // Guarded by this. Both threads may fetch the same piece, so that a guest need not wait for a whole prefetch batch.
     private final BitSet lacking;
-    private final ArrivalOrder awaited;
-    private final ArrivalOrder ahead;
+    private final FetchOrder awaited;
+    private final FetchOrder ahead;
 
-    private volatile boolean over;
-    private final AtomicBoolean complained = new AtomicBoolean();
+    private volatile boolean stopped;
+    private final AtomicBoolean warned = new AtomicBoolean();
 
     /**
      * Creates a loader; {@link #start} starts it.
@@ -81,14 +81,14 @@ public final class MemoryArrival implements AutoCloseable {
         this.listener = listener;
         batch = (int) Math.max(1, BATCH_BYTES / file.pieceBytes());
         lacking = file.lacking();
-        awaited = new ArrivalOrder(file.lacking(), 0, System.nanoTime());
-        ahead = new ArrivalOrder(file.lacking(), 0, System.nanoTime());
+        awaited = new FetchOrder(file.lacking(), 0, System.nanoTime());
+        ahead = new FetchOrder(file.lacking(), 0, System.nanoTime());
     }
 
     /** Starts the loading threads. */
     public void start() {
-        thread("memory-awaited", this::bringAwaited);
-        thread("memory-ahead", this::bringAhead);
+        thread("memory-awaited", this::demandFetchLoop);
+        thread("memory-ahead", this::prefetchLoop);
     }
 
     /** Adds the reader with this directory. The pieces on its list get priority, from the start of the list. */
@@ -113,7 +113,7 @@ public final class MemoryArrival implements AutoCloseable {
 
     /** Returns whether loading has finished or was stopped. */
     public boolean isOver() {
-        return over;
+        return stopped;
     }
 
     private void thread(String name, Consumer<NativeBuffer> work) {
@@ -121,7 +121,7 @@ public final class MemoryArrival implements AutoCloseable {
                 () -> {
                     work.accept(new NativeBuffer(FastCdc.MAX_CHUNK_BYTES));
                     if (threads.decrementAndGet() == 0) {
-                        end();
+                        finish();
                     }
                 },
                 name);
@@ -129,87 +129,87 @@ public final class MemoryArrival implements AutoCloseable {
         thread.start();
     }
 
-    private synchronized boolean goesOn() {
-        return !over && !lacking.isEmpty();
+    private synchronized boolean isLoading() {
+        return !stopped && !lacking.isEmpty();
     }
 
     private synchronized boolean lacks(int piece) {
         return lacking.get(piece);
     }
 
-    private synchronized void came(int piece) {
+    private synchronized void markPresent(int piece) {
         lacking.clear(piece);
     }
 
     private synchronized int[] nextAhead() {
-        return ahead.takeAhead(batch, System.nanoTime());
+        return ahead.takePrefetch(batch, System.nanoTime());
     }
 
     private synchronized int[] nextAwaited(int most) {
         for (WantedPieces reader : readers.values()) {
-            int[] pieces = reader.news();
+            int[] pieces = reader.readNew();
             awaited.await(pieces, System.nanoTime());
             listener.touched(pieces);
         }
         return awaited.takeAwaited(most);
     }
 
-    private void bringAhead(NativeBuffer scratch) {
-        while (goesOn()) {
+    private void prefetchLoop(NativeBuffer scratch) {
+        while (isLoading()) {
             int[] pieces = nextAhead();
-            while (goesOn() && !filled(ask(pieces), scratch, pieces)) {
+            while (isLoading() && !tryFill(fetch(pieces), scratch, pieces)) {
                 LockSupport.parkNanos(RETRY_NS);
             }
         }
     }
 
     /** Fetches each piece separately, so that an unavailable piece does not delay the others. */
-    private void bringAwaited(NativeBuffer scratch) {
+    private void demandFetchLoop(NativeBuffer scratch) {
         Map<Integer, CompletableFuture<?>> coming = new HashMap<>();
         BitSet open = new BitSet();
         BitSet openBefore = new BitSet();
-        for (long lookedNs = System.nanoTime(); goesOn(); LockSupport.parkNanos(LOOK_NS)) {
-            for (int piece : nextAwaited(Math.max(0, MOST_AWAITED - coming.size()))) {
+        for (long lookedNs = System.nanoTime(); isLoading(); LockSupport.parkNanos(POLL_INTERVAL_NS)) {
+            for (int piece : nextAwaited(Math.max(0, MAX_AWAITED - coming.size()))) {
                 open.set(piece);
-                coming.put(piece, ask(piece));
+                coming.put(piece, fetch(piece));
             }
             for (int piece : List.copyOf(coming.keySet())) {
-                if (coming.get(piece).isDone() && filled(coming.remove(piece), scratch, piece)) {
+                if (coming.get(piece).isDone() && tryFill(coming.remove(piece), scratch, piece)) {
                     open.clear(piece);
                 }
             }
             if (System.nanoTime() - lookedNs > RETRY_NS) {
                 lookedNs = System.nanoTime();
-                open.stream().forEach(piece -> coming.computeIfAbsent(piece, this::ask));
+                open.stream().forEach(piece -> coming.computeIfAbsent(piece, this::fetch));
                 openBefore.and(open);
-                tellLate(openBefore);
+                reportOverdue(openBefore);
                 openBefore.or(open);
             }
         }
-        tellLate(new BitSet());
+        reportOverdue(new BitSet());
     }
 
-    private void tellLate(BitSet pieces) {
-        readers.forEach((reader, wanted) -> wanted.tellIfLate(pieces, late -> listener.isLate(reader, late)));
+    private void reportOverdue(BitSet pieces) {
+        readers.forEach((reader, wanted) -> wanted.reportIfOverdue(pieces, late -> listener.isLate(reader, late)));
     }
 
-    private CompletableFuture<?> ask(int... pieces) {
+    private CompletableFuture<?> fetch(int... pieces) {
         return CompletableFuture.completedFuture(file.chunks(pieces)).thenCompose(source::bring);
     }
 
-    private boolean filled(CompletableFuture<?> coming, NativeBuffer scratch, int... pieces) {
+    private boolean tryFill(CompletableFuture<?> coming, NativeBuffer scratch, int... pieces) {
         try {
             coming.join();
             for (int piece : pieces) {
                 if (lacks(piece)) {
                     file.fill(piece, source, scratch);
-                    came(piece);
+                    markPresent(piece);
                 }
             }
             return true;
         } catch (IOException | RuntimeException e) {
             String why = "cannot fetch part of the saved memory: " + Causes.text(e);
-            if (!complained.getAndSet(true)) {
+            if (!warned.getAndSet(true)) {
                 LOG.warn("{}: {}", whole, why);
             }
             outcome.getAndSet(new CompletableFuture<>()).completeExceptionally(new IOException(why, e));
@@ -217,27 +217,27 @@ public final class MemoryArrival implements AutoCloseable {
         }
     }
 
-    private void end() {
+    private void finish() {
         try (file) {
             requireOpen();
             file.finish();
-            name();
+            linkFinalName();
             outcome.get().complete(null);
         } catch (IOException e) {
             LOG.info("the saved memory file {} was not completed: {}", whole, e.getMessage());
             outcome.get().completeExceptionally(e);
         }
-        over = true;
+        stopped = true;
     }
 
     /** Synchronized with {@link #close}: afterwards the temporary name may belong to another file. */
-    private synchronized void name() throws IOException {
+    private synchronized void linkFinalName() throws IOException {
         requireOpen();
         file.link(whole);
     }
 
     private void requireOpen() throws IOException {
-        if (over) {
+        if (stopped) {
             throw new IOException("lazy loading of the saved memory was stopped: try again");
         }
     }
@@ -245,6 +245,6 @@ public final class MemoryArrival implements AutoCloseable {
     /** Stops fetching. Readers wait until a new loader takes over. */
     @Override
     public synchronized void close() {
-        over = true;
+        stopped = true;
     }
 }

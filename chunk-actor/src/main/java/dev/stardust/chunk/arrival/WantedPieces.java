@@ -24,8 +24,8 @@ final class WantedPieces {
     }
 
     /** Returns the pieces that were added since the last call, in order. */
-    int[] news() {
-        long end = Math.min(list.toFile().length(), (long) ArrivingFile.MOST_PIECES * Integer.BYTES);
+    int[] readNew() {
+        long end = Math.min(list.toFile().length(), (long) ArrivingFile.MAX_PIECES * Integer.BYTES);
         if (end - readBytes < Integer.BYTES) {
             return new int[0];
         }
@@ -34,7 +34,7 @@ final class WantedPieces {
             in.read(numbers, readBytes);
             int[] pieces = IntStream.generate(numbers.flip()::getInt)
                     .limit(numbers.limit() / Integer.BYTES)
-                    .filter(piece -> piece >= 0 && piece < ArrivingFile.MOST_PIECES)
+                    .filter(piece -> piece >= 0 && piece < ArrivingFile.MAX_PIECES)
                     .toArray();
             readBytes += numbers.position();
             IntStream.of(pieces).forEach(all::set);
@@ -45,7 +45,7 @@ final class WantedPieces {
     }
 
     /** Reports whether the reader is waiting for any of these pieces. Reports "no" only once, after a "yes". */
-    void tellIfLate(BitSet pieces, Consumer<Boolean> listener) {
+    void reportIfOverdue(BitSet pieces, Consumer<Boolean> listener) {
         if (late || all.intersects(pieces)) {
             late = all.intersects(pieces);
             listener.accept(late);

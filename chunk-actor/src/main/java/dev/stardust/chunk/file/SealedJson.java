@@ -45,7 +45,7 @@ public final class SealedJson {
                 kind + " " + version + " crc32c=" + checksum(kind, version, body) + " bytes=" + body.length + "\n";
         Path beside = file.resolveSibling(file.getFileName() + ".new");
         try {
-            writeBeside(beside, head, body);
+            writeTemporary(beside, head, body);
         } catch (IOException e) {
             Files.deleteIfExists(beside);
             throw new IOException("cannot write " + file + ": " + e.getMessage(), e);
@@ -54,7 +54,7 @@ public final class SealedJson {
         DurableFiles.syncFolder(file.toAbsolutePath().getParent());
     }
 
-    private static void writeBeside(Path beside, String head, byte[] body) throws IOException {
+    private static void writeTemporary(Path beside, String head, byte[] body) throws IOException {
         try (FileChannel out = FileChannel.open(
                 beside, StandardOpenOption.CREATE, StandardOpenOption.TRUNCATE_EXISTING, StandardOpenOption.WRITE)) {
             writeAll(out, ByteBuffer.wrap(head.getBytes(StandardCharsets.US_ASCII)));

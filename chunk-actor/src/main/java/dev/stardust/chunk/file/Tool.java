@@ -19,10 +19,10 @@ import java.util.concurrent.TimeUnit;
  */
 public final class Tool {
     private static final long TIMEOUT_S = 3_600;
-    private static final long LOOK_MS = 50;
+    private static final long POLL_INTERVAL_MS = 50;
 
     /** The exit code with which shells and wrappers report "command not found". */
-    private static final int MISSING = 127;
+    private static final int EXIT_NOT_FOUND = 127;
 
     private static final Path SBIN = Path.of("/usr/sbin");
 
@@ -80,10 +80,10 @@ public final class Tool {
         try {
             CompletableFuture<String> said = CompletableFuture.supplyAsync(() -> text(process.getInputStream()));
             IOException unwritten = write(input, process.getOutputStream());
-            boolean over = process.waitFor(LOOK_MS, TimeUnit.MILLISECONDS);
-            for (long waited = 0; !over && waited < TimeUnit.SECONDS.toMillis(TIMEOUT_S); waited += LOOK_MS) {
+            boolean over = process.waitFor(POLL_INTERVAL_MS, TimeUnit.MILLISECONDS);
+            for (long waited = 0; !over && waited < TimeUnit.SECONDS.toMillis(TIMEOUT_S); waited += POLL_INTERVAL_MS) {
                 watch.look();
-                over = process.waitFor(LOOK_MS, TimeUnit.MILLISECONDS);
+                over = process.waitFor(POLL_INTERVAL_MS, TimeUnit.MILLISECONDS);
             }
             if (!over || process.exitValue() != 0) {
                 RunningTools.requireNotCancelled();
@@ -120,7 +120,7 @@ public final class Tool {
             output.readFrom(process.getInputStream());
             process.getInputStream().transferTo(OutputStream.nullOutputStream());
             if (!process.waitFor(TIMEOUT_S, TimeUnit.SECONDS) || process.exitValue() != 0) {
-                if (!process.isAlive() && process.exitValue() == MISSING) {
+                if (!process.isAlive() && process.exitValue() == EXIT_NOT_FOUND) {
                     throw new IOException("a program that is needed " + purpose + " is missing: install it ("
                             + HostPackages.install(debianPackage) + "); " + said.join());
                 }

@@ -23,7 +23,7 @@ public final class Compressed {
 
     private static final String XZ = "\u00fd7zXZ\0";
     private static final Pattern BZIP2 = Pattern.compile("BZh[1-9]1AY&SY");
-    private static final int LOOKED_AT = 10;
+    private static final int PROBE_BYTES = 10;
     private static final int BUFFER_BYTES = 1 << 16;
 
     /** The memory limit, which is enough for {@code xz -9}. A file could otherwise demand gigabytes. */
@@ -34,8 +34,8 @@ public final class Compressed {
     /** Returns the decompressed stream, or a {@link BufferedInputStream} of the same bytes if they are not compressed. */
     public static InputStream unpacked(InputStream from) throws IOException {
         BufferedInputStream in = new BufferedInputStream(from, BUFFER_BYTES);
-        in.mark(LOOKED_AT);
-        String begin = new String(in.readNBytes(LOOKED_AT), StandardCharsets.ISO_8859_1);
+        in.mark(PROBE_BYTES);
+        String begin = new String(in.readNBytes(PROBE_BYTES), StandardCharsets.ISO_8859_1);
         in.reset();
         if (begin.startsWith(GZIP)) {
             return new Decoded("gzip", () -> new GzipMembers(in));

@@ -19,7 +19,7 @@ import java.util.Optional;
  */
 public final class DiskFile implements DiskData {
     /** The deepest supported nesting: a zip of a compressed OVA. */
-    private static final int MOST_WRAPPINGS = 3;
+    private static final int MAX_NESTING = 3;
 
     private final String name;
     private final RawFile raw;
@@ -76,7 +76,7 @@ public final class DiskFile implements DiskData {
     private static DiskFile open(Path file, Path source, String name, Path folder) throws IOException {
         Path current = file;
         try {
-            for (int i = 0; i < MOST_WRAPPINGS; i++) {
+            for (int i = 0; i < MAX_NESTING; i++) {
                 Path inner = WrappedDisk.unwrapped(current, folder);
                 if (inner == null) {
                     break;
@@ -90,7 +90,8 @@ public final class DiskFile implements DiskData {
             }
             Maker maker = maker(current);
             if (maker == null) {
-                Optional<String> other = Files.isRegularFile(current) ? NoDisk.seems(current) : Optional.empty();
+                Optional<String> other =
+                        Files.isRegularFile(current) ? NonDiskDetector.apparentType(current) : Optional.empty();
                 if (other.isPresent()) {
                     throw new IOException(name + " is not a disk image: it seems to be " + other.get());
                 }

@@ -24,7 +24,7 @@ public final class Ext4 {
     /**
      * Extra space for the journal, the block group tables and the guest's writes. It stays a hole until it is written.
      */
-    private static final long ROOM_BYTES = 128L << 20;
+    private static final long EXTRA_BYTES = 128L << 20;
 
     private static final int BYTES_PER_INODE = 16_384;
 
@@ -59,7 +59,7 @@ public final class Ext4 {
     static List<String> command(Path folder, Path image, Size size, Shape shape) throws IOException {
         // A disk with an explicit size is meant to be filled, so it gets at least mke2fs's default number of inodes.
         long inodes = Math.max(size.inodes + size.inodes / 8 + SPARE_INODES, shape.sizeBytes() / BYTES_PER_INODE);
-        long bytes = size.bytes + size.bytes / 16 + inodes * INODE_BYTES + ROOM_BYTES;
+        long bytes = size.bytes + size.bytes / 16 + inodes * INODE_BYTES + EXTRA_BYTES;
         if (shape.sizeBytes() != 0) {
             if (shape.sizeBytes() < bytes) {
                 throw new IOException("the files need a disk of at least " + mib(bytes) + " MiB");

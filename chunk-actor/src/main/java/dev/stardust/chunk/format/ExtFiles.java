@@ -103,7 +103,7 @@ public final class ExtFiles {
         ExtFiles files = new ExtFiles(image + "?offset=" + startByte, folder, MOST_STAMPS);
         files.readNames();
         Map<FileNode, Stamp> stamps = new HashMap<>();
-        files.askOfEach((inode, line) -> {
+        files.statAll((inode, line) -> {
             FileNode node = files.nodes.get(inode);
             Matcher changed = CHANGED.matcher(line);
             if (changed.matches()) {
@@ -135,8 +135,8 @@ public final class ExtFiles {
         }
     }
 
-    private void askOfEach(Answer answer) throws IOException {
-        ask(nodes.keySet().stream().map(inode -> "stat <" + inode + ">").toList(), answer);
+    private void statAll(Answer answer) throws IOException {
+        runDebugfs(nodes.keySet().stream().map(inode -> "stat <" + inode + ">").toList(), answer);
     }
 
     private void readNames() throws IOException {
@@ -170,7 +170,7 @@ public final class ExtFiles {
     /** Adds the entries of these directories to the tree, and returns their subdirectories. */
     private List<Long> list(List<Long> folders) throws IOException {
         List<Long> next = new ArrayList<>();
-        ask(folders.stream().map(inode -> "ls -p <" + inode + ">").toList(), (inode, line) -> {
+        runDebugfs(folders.stream().map(inode -> "ls -p <" + inode + ">").toList(), (inode, line) -> {
             Matcher m = NAME.matcher(line);
             if (!m.matches()) {
                 if (!line.isBlank()) {
@@ -240,7 +240,7 @@ public final class ExtFiles {
     /** Reads times, device numbers and link targets. Returns the names of the extended attributes. */
     private Map<Long, List<String>> describe() throws IOException {
         Map<Long, List<String>> xattrs = new LinkedHashMap<>();
-        askOfEach((inode, line) -> {
+        statAll((inode, line) -> {
             FileNode node = nodes.get(inode);
             Matcher time = TIME.matcher(line);
             Matcher device = DEVICE.matcher(line);
@@ -287,7 +287,7 @@ public final class ExtFiles {
                 requests.add("dump <" + inode + "> \"" + copy(inode) + '"');
             }
         });
-        ask(requests, (inode, line) -> {});
+        runDebugfs(requests, (inode, line) -> {});
         for (long inode : copied) {
             FileNode node = nodes.get(inode);
             Path copy = copy(inode);
@@ -322,7 +322,7 @@ public final class ExtFiles {
                 requests.add("ea_get -f \"" + copy(inode) + "." + i + "\" <" + inode + "> " + all.get(i));
             }
         });
-        ask(requests, (inode, line) -> {});
+        runDebugfs(requests, (inode, line) -> {});
         for (Map.Entry<Long, List<String>> of : names.entrySet()) {
             for (int i = 0; i < of.getValue().size(); i++) {
                 Path value = Path.of(copy(of.getKey()) + "." + i);
@@ -339,7 +339,7 @@ public final class ExtFiles {
     }
 
     /** Sends all requests in one run of debugfs, which skips the bitmaps (-c). */
-    private void ask(List<String> requests, Answer answer) throws IOException {
+    private void runDebugfs(List<String> requests, Answer answer) throws IOException {
         if (requests.isEmpty()) {
             return;
         }

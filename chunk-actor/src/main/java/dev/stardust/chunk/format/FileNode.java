@@ -143,7 +143,7 @@ final class FileNode {
     }
 
     /** Copies another directory's metadata, but not its entries. */
-    void becomeLike(FileNode other) {
+    void copyMetadata(FileNode other) {
         owned(other.mode, other.uid, other.gid, other.modifiedS);
         xattrs.clear();
         xattrs.putAll(other.xattrs);

@@ -25,20 +25,20 @@ enum ForeignDisk {
         }
 
         @Override
-        String wrong(FileChannel file) throws IOException {
+        String unsupportedReason(FileChannel file) throws IOException {
             ByteBuffer h = at(file, 0, 104);
             int version = h.getInt(4);
             if (version != 2 && version != 3) {
                 return "uses qcow2 version " + version + ", but only versions 2 and 3 are supported";
             }
             if (h.getLong(8) != 0 || h.getInt(16) != 0) {
-                return OVER_ANOTHER;
+                return HAS_BACKING_FILE;
             }
             if (h.getInt(32) != 0) {
                 return "is encrypted: decrypt it first";
             }
             boolean external = version == 3 && (h.getLong(72) & 1 << 2) != 0;
-            return external ? ELSEWHERE : null;
+            return external ? HAS_EXTERNAL_DATA : null;
         }
 
         @Override
@@ -54,17 +54,17 @@ enum ForeignDisk {
         }
 
         @Override
-        String wrong(FileChannel file) throws IOException {
+        String unsupportedReason(FileChannel file) throws IOException {
             // With a capacity of 0, the file is only a descriptor for data in other files.
             boolean data = begins(file, 0, "KDMV")
                     && at(file, 0, 20).order(ByteOrder.LITTLE_ENDIAN).getLong(12) != 0;
             if (!data) {
-                return begins(file, 0, "COWD") ? "uses an unsupported VMDK version" : ELSEWHERE;
+                return begins(file, 0, "COWD") ? "uses an unsupported VMDK version" : HAS_EXTERNAL_DATA;
             }
             long described = at(file, 28, 8).order(ByteOrder.LITTLE_ENDIAN).getLong(0) * SECTOR_BYTES;
             boolean over = text(file, SECTOR_BYTES).contains(PARENT)
                     || text(file, described).contains(PARENT);
-            return over ? OVER_ANOTHER : null;
+            return over ? HAS_BACKING_FILE : null;
         }
 
         @Override
@@ -80,8 +80,8 @@ enum ForeignDisk {
         }
 
         @Override
-        String wrong(FileChannel file) throws IOException {
-            return at(file, 76, 4).order(ByteOrder.LITTLE_ENDIAN).getInt(0) > 2 ? OVER_ANOTHER : null;
+        String unsupportedReason(FileChannel file) throws IOException {
+            return at(file, 76, 4).order(ByteOrder.LITTLE_ENDIAN).getInt(0) > 2 ? HAS_BACKING_FILE : null;
         }
 
         @Override
@@ -111,8 +111,8 @@ enum ForeignDisk {
         }
 
         @Override
-        String wrong(FileChannel file) throws IOException {
-            return at(file, footer(file) + 60, 4).getInt(0) > 3 ? OVER_ANOTHER : null;
+        String unsupportedReason(FileChannel file) throws IOException {
+            return at(file, footer(file) + 60, 4).getInt(0) > 3 ? HAS_BACKING_FILE : null;
         }
 
         @Override
@@ -130,11 +130,11 @@ enum ForeignDisk {
     private static final String PARENT = "parentFileNameHint";
     private static final int DESCRIPTION_BYTES = 20 * 512;
 
-    private static final String OVER_ANOTHER =
+    private static final String HAS_BACKING_FILE =
             "holds only the changes to another image (a backing file or snapshot): flatten it first"
                     + " with 'qemu-img convert -O qcow2' on a host that has both images";
 
-    private static final String ELSEWHERE =
+    private static final String HAS_EXTERNAL_DATA =
             "keeps its data in another file: convert it first with 'qemu-img convert -O qcow2' on a"
                     + " host that has both files";
 
@@ -150,7 +150,7 @@ enum ForeignDisk {
     abstract void requireComplete(ImageFile file) throws IOException;
 
     /** Returns why the image is unsupported, as a phrase that follows the file's name; null if it is supported. */
-    String wrong(FileChannel file) throws IOException {
+    String unsupportedReason(FileChannel file) throws IOException {
         return null;
     }
 
@@ -175,7 +175,7 @@ enum ForeignDisk {
         try (FileChannel file = FileChannel.open(image);
                 ImageFile checked = new ImageFile(image)) {
             checked.require(0, SECTOR_BYTES, "its header");
-            String wrong = wrong(file);
+            String wrong = unsupportedReason(file);
             if (wrong != null) {
                 throw new IOException(image + " " + wrong);
             }

@@ -58,7 +58,7 @@ public final class ImageChoice {
      * @throws BadArchiveException if there is no image for linux/amd64
      */
     public Chosen of(JsonNode root) throws IOException {
-        Chosen chosen = root.has("manifests") ? inIndex(root, 0) : ifOurs(root, MissingNode.getInstance());
+        Chosen chosen = root.has("manifests") ? inIndex(root, 0) : ifSupported(root, MissingNode.getInstance());
         if (chosen == null && missing != null) {
             throw new BadArchiveException(name + " is incomplete: " + missing + " is missing");
         }
@@ -75,17 +75,17 @@ public final class ImageChoice {
         }
         List<JsonNode> entries = new ArrayList<>();
         index.path("manifests").forEach(entries::add);
-        entries.removeIf(ImageChoice::isNoImage);
+        entries.removeIf(ImageChoice::isAttestation);
         entries.sort(Comparator.comparingInt(ImageChoice::order));
         for (JsonNode entry : entries) {
             JsonNode found = read(entry);
             JsonNode platform = entry.path("platform");
             if (found == null) {
-                platforms.add(words(platform, platform));
+                platforms.add(platformName(platform, platform));
                 missing = order(entry) < OTHERS ? entry.path("digest").asText() : missing;
                 continue;
             }
-            Chosen chosen = found.has("manifests") ? inIndex(found, depth + 1) : ifOurs(found, platform);
+            Chosen chosen = found.has("manifests") ? inIndex(found, depth + 1) : ifSupported(found, platform);
             if (chosen != null) {
                 return chosen;
             }
@@ -102,7 +102,7 @@ public final class ImageChoice {
     }
 
     /** Builders list attestations, such as provenance and signatures, next to the images. */
-    private static boolean isNoImage(JsonNode entry) {
+    private static boolean isAttestation(JsonNode entry) {
         return entry.path("annotations").has("vnd.docker.reference.type")
                 || entry.path("platform").path("os").asText().equals(UNKNOWN)
                 || entry.path("platform").path("architecture").asText().equals(UNKNOWN);
@@ -117,14 +117,14 @@ public final class ImageChoice {
         if (!platform.has("architecture")) {
             return OTHERS - 1;
         }
-        if (!words(platform, platform).equals(OS + "/" + ARCHITECTURE)) {
+        if (!platformName(platform, platform).equals(OS + "/" + ARCHITECTURE)) {
             return OTHERS;
         }
         String variant = platform.path("variant").asText().replaceFirst("^v", "");
         return variant.matches("[0-9]") ? Integer.parseInt(variant) : 1;
     }
 
-    private Chosen ifOurs(JsonNode manifest, JsonNode platform) throws IOException {
+    private Chosen ifSupported(JsonNode manifest, JsonNode platform) throws IOException {
         JsonNode descriptor = manifest.path("config");
         String type = descriptor.path("mediaType").asText();
         if (!type.isEmpty() && !type.endsWith(".image.config.v1+json") && !type.endsWith(".container.image.v1+json")) {
@@ -135,21 +135,22 @@ public final class ImageChoice {
             throw new BadArchiveException(name + " is incomplete: the configuration "
                     + descriptor.path("digest").asText() + " is missing");
         }
-        return isOurs(config, platform) ? new Chosen(manifest, config) : null;
+        return isSupported(config, platform) ? new Chosen(manifest, config) : null;
     }
 
-    private boolean isOurs(JsonNode config, JsonNode platform) {
-        String words = words(config, platform);
+    private boolean isSupported(JsonNode config, JsonNode platform) {
+        String words = platformName(config, platform);
         platforms.add(words);
         return words.equals(OS + "/" + ARCHITECTURE);
     }
 
     /** Returns OS/ARCHITECTURE, assuming linux and amd64 where neither source has a value. */
-    private static String words(JsonNode first, JsonNode second) {
-        return word("os", OS, first, second) + "/" + word("architecture", ARCHITECTURE, first, second);
+    private static String platformName(JsonNode first, JsonNode second) {
+        return platformField("os", OS, first, second) + "/"
+                + platformField("architecture", ARCHITECTURE, first, second);
     }
 
-    private static String word(String field, String otherwise, JsonNode first, JsonNode second) {
+    private static String platformField(String field, String otherwise, JsonNode first, JsonNode second) {
         String said = first.path(field).asText();
         said = said.isEmpty() ? second.path(field).asText() : said;
         return said.isEmpty() ? otherwise : said.replaceAll("[^A-Za-z0-9_.-]", "?");

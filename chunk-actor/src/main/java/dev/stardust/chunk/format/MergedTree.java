@@ -115,7 +115,7 @@ final class MergedTree {
             if (!node.isDirectory()) {
                 throw new BadArchiveException("the archive's root is not a directory");
             }
-            root.becomeLike(node);
+            root.copyMetadata(node);
             return;
         }
         String name = parts.get(parts.size() - 1);
@@ -136,7 +136,7 @@ final class MergedTree {
         FileNode.Child there = parent.children().get(name);
         boolean merged = there != null && there.node().isDirectory() && node.isDirectory();
         if (merged) {
-            there.node().becomeLike(node);
+            there.node().copyMetadata(node);
         } else {
             files++;
         }

@@ -162,7 +162,7 @@ final class ChunkPipeline implements AutoCloseable {
     }
 
     /** Puts back a batch that was taken but not filled. */
-    void giveBack(Batch batch) {
+    void release(Batch batch) {
         free.add(batch);
     }
 

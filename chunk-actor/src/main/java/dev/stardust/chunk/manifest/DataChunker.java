@@ -56,7 +56,7 @@ public final class DataChunker implements AutoCloseable {
                 start = at + n;
                 zero(n);
             } else if (zeros > 0 || !inRun) {
-                startOrGoOn();
+                startOrExtendRun();
             }
         }
         append(address + start, length - start);
@@ -101,7 +101,7 @@ public final class DataChunker implements AutoCloseable {
     public Manifest finish(long sizeBytes) throws IOException {
         endRun();
         if (batch.isEmpty()) {
-            pipeline.giveBack(batch);
+            pipeline.release(batch);
         } else {
             pipeline.submit(batch);
         }
@@ -140,7 +140,7 @@ public final class DataChunker implements AutoCloseable {
     }
 
     /** Called before non-zero data: adds the pending zeros to the current run, or starts a new run. */
-    private void startOrGoOn() throws IOException {
+    private void startOrExtendRun() throws IOException {
         int n = inRun ? (int) zeros : 0;
         zeros = 0;
         position -= n;

@@ -183,7 +183,7 @@ public final class ManifestStore {
             PieceFormat piece = PieceFormat.wrap(root, source.fetch(root));
             long covered = piece.coveredBytes();
             if (covered < 1 || covered > Manifest.MAX_SIZE_BYTES) {
-                throw piece.wrong("it describes " + covered + " bytes");
+                throw piece.invalid("it describes " + covered + " bytes");
             }
             pieces.accept(root);
             size.accept(covered);
@@ -196,7 +196,7 @@ public final class ManifestStore {
                 long length = piece.length(i);
                 ChunkId id = piece.id(i);
                 if (length < 1 || length > end - at) {
-                    throw piece.wrong("entry " + i + " of " + length + " bytes at offset " + at
+                    throw piece.invalid("entry " + i + " of " + length + " bytes at offset " + at
                             + " is empty or extends past the piece's end at " + end);
                 }
                 if (piece.level() == 0) {
@@ -206,22 +206,22 @@ public final class ManifestStore {
                 }
             }
             if (at != end) {
-                throw piece.wrong("its entries end at " + at + ", not at " + end);
+                throw piece.invalid("its entries end at " + at + ", not at " + end);
             }
         }
 
         private void extent(PieceFormat piece, long length, ChunkId id) throws IOException {
             if (++entries > maxExtents) {
-                throw piece.wrong("the manifest has more than " + maxExtents + " extents");
+                throw piece.invalid("the manifest has more than " + maxExtents + " extents");
             }
             boolean hole = id.isZero();
             if (hole && lastWasHole) {
-                throw piece.wrong("it has two holes in a row at offset " + at);
+                throw piece.invalid("it has two holes in a row at offset " + at);
             }
             lastWasHole = hole;
             if (!hole) {
                 if (length > FastCdc.MAX_CHUNK_BYTES) {
-                    throw piece.wrong("the chunk of " + length + " bytes at offset " + at + " is too large");
+                    throw piece.invalid("the chunk of " + length + " bytes at offset " + at + " is too large");
                 }
                 extents.extent(at, (int) length, id);
             }
@@ -231,7 +231,7 @@ public final class ManifestStore {
         private void child(PieceFormat piece, long length, ChunkId id) throws IOException {
             PieceFormat child = PieceFormat.wrap(id, source.fetch(id));
             if (child.level() != piece.level() - 1 || child.coveredBytes() != length) {
-                throw piece.wrong(
+                throw piece.invalid(
                         "child piece " + id + " does not match its entry of " + length + " bytes at offset " + at);
             }
             pieces.accept(id);

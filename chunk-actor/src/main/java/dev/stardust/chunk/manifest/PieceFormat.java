@@ -83,7 +83,7 @@ final class PieceFormat {
         return ChunkId.get(bytes, HEADER_BYTES + i * ENTRY_BYTES + 8);
     }
 
-    CorruptChunkException wrong(String what) {
+    CorruptChunkException invalid(String what) {
         return new CorruptChunkException("manifest piece " + id + " is invalid: " + what);
     }
 

@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class SharedDisks implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SharedDisks.class);
-    private static final int WORTH_SHARING = 2;
+    private static final int MIN_USERS = 2;
     private static final long END_TIMEOUT_S = 30;
 
     private final Path folder;
@@ -36,7 +36,7 @@ public final class SharedDisks implements AutoCloseable {
         return thread;
     });
     private long filledBytes;
-    private boolean limitTold;
+    private boolean limitLogged;
     private boolean closed;
 
     /**
@@ -97,7 +97,7 @@ public final class SharedDisks implements AutoCloseable {
             if (entry.users.remove(user) && entry.users.isEmpty()) {
                 all.remove();
                 // Runs after any fill that is in progress.
-                filler.execute(() -> end(entry));
+                filler.execute(() -> remove(entry));
             }
         }
     }
@@ -122,7 +122,7 @@ public final class SharedDisks implements AutoCloseable {
     }
 
     private void fillLater(Entry entry) {
-        if (!entry.filling && entry.users.size() >= WORTH_SHARING && !entry.wanted.isEmpty()) {
+        if (!entry.filling && entry.users.size() >= MIN_USERS && !entry.wanted.isEmpty()) {
             entry.filling = true;
             filler.execute(() -> fill(entry));
         }
@@ -142,8 +142,8 @@ public final class SharedDisks implements AutoCloseable {
     private synchronized int next(Entry entry) {
         int extent = entry.wanted.nextSetBit(0);
         if (extent >= 0 && filledBytes + entry.disk.length(extent) > limitBytes) {
-            if (!limitTold) {
-                limitTold = true;
+            if (!limitLogged) {
+                limitLogged = true;
                 LOG.info("the shared memory cache for disks has reached its limit of {} MiB", limitBytes >> 20);
             }
             entry.wanted.clear();
@@ -160,7 +160,7 @@ public final class SharedDisks implements AutoCloseable {
         return extent;
     }
 
-    private void end(Entry entry) {
+    private void remove(Entry entry) {
         synchronized (this) {
             filledBytes -= entry.bytes;
         }
@@ -179,7 +179,7 @@ public final class SharedDisks implements AutoCloseable {
                 return;
             }
             closed = true;
-            disks.values().forEach(entry -> filler.execute(() -> end(entry)));
+            disks.values().forEach(entry -> filler.execute(() -> remove(entry)));
             disks.clear();
         }
         filler.shutdown();

@@ -117,7 +117,7 @@ final class Authorization {
         }
         URI realm = http.follow(at, words.getOrDefault("realm", ""));
         String form = form(words.get("service"), scope(at, words.get("scope")));
-        Login shown = Leading.mayHaveLogin(at.getHost(), realm.getHost()) ? login : null;
+        Login shown = Leading.mayReceiveLogin(at.getHost(), realm.getHost()) ? login : null;
         withheldFrom = login != null && shown == null ? realm.getHost() : null;
         HttpURLConnection response;
         int status;

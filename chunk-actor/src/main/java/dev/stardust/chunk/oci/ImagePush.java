@@ -52,7 +52,7 @@ public final class ImagePush {
                 .put("mediaType", MANIFEST)
                 .putPOJO("config", descriptor("application/vnd.oci.image.config.v1+json", config))
                 .putPOJO("layers", List.of(descriptor("application/vnd.oci.image.layer.v1.tar+gzip", image.blob()))));
-        HttpURLConnection answer = registry.ask(
+        HttpURLConnection answer = registry.send(
                 "PUT",
                 source.address("manifests/" + tag),
                 Map.of("Content-Type", MANIFEST),

@@ -26,7 +26,7 @@ import java.util.stream.Stream;
 public final class LayerCache {
     private static final String PART = ".part";
     private static final long MAX_BYTES = 4L << 30;
-    private static final long PATIENCE_MS = TimeUnit.DAYS.toMillis(1);
+    private static final long KEEP_PARTIAL_MS = TimeUnit.DAYS.toMillis(1);
 
     /** The cache keeps at most the free space divided by this, so that it does not fill a small disk. */
     private static final int SHARE = 10;
@@ -47,11 +47,11 @@ public final class LayerCache {
      * @param added receives progress in bytes
      */
     void get(Blob blob, List<RegistryClient> registries, Path to, LongConsumer added) throws IOException {
-        begin(blob.hex());
+        lock(blob.hex());
         try {
             Files.createDirectories(folder);
             Path whole = folder.resolve(blob.hex());
-            if (isWhole(whole, blob)) {
+            if (isComplete(whole, blob)) {
                 added.accept(blob.size());
             } else {
                 fetch(blob, registries, whole, added);
@@ -59,12 +59,12 @@ public final class LayerCache {
             Files.setLastModifiedTime(whole, FileTime.fromMillis(System.currentTimeMillis()));
             Files.createLink(to, whole);
         } finally {
-            end(blob.hex());
+            unlock(blob.hex());
         }
     }
 
     /** Two images may have the same layer: the second waits. */
-    private synchronized void begin(String name) throws InterruptedIOException {
+    private synchronized void lock(String name) throws InterruptedIOException {
         try {
             while (!busy.add(name)) {
                 wait();
@@ -75,12 +75,12 @@ public final class LayerCache {
         }
     }
 
-    private synchronized void end(String name) {
+    private synchronized void unlock(String name) {
         busy.remove(name);
         notifyAll();
     }
 
-    private static boolean isWhole(Path file, Blob blob) throws IOException {
+    private static boolean isComplete(Path file, Blob blob) throws IOException {
         return Files.exists(file)
                 && Files.size(file) == blob.size()
                 && Sha256.of(file).equals(blob.hex());
@@ -95,13 +95,13 @@ public final class LayerCache {
         }
         added.accept(resumed);
         download(blob, registries, part, added);
-        if (resumed > 0 && !isWhole(part, blob)) {
+        if (resumed > 0 && !isComplete(part, blob)) {
             // The partial file of an earlier attempt may have been damaged.
             Files.delete(part);
             added.accept(-blob.size());
             download(blob, registries, part, added);
         }
-        if (!isWhole(part, blob)) {
+        if (!isComplete(part, blob)) {
             Files.delete(part);
             throw new BadArchiveException(
                     "the registry sent corrupt data for the layer " + blob.digest() + ": its SHA-256 is wrong");
@@ -161,7 +161,7 @@ public final class LayerCache {
         for (Path file : files) {
             // Keep recent partial downloads, which are likely to be resumed.
             boolean fresh = file.toString().endsWith(PART)
-                    && Files.getLastModifiedTime(file).toMillis() > System.currentTimeMillis() - PATIENCE_MS;
+                    && Files.getLastModifiedTime(file).toMillis() > System.currentTimeMillis() - KEEP_PARTIAL_MS;
             if (!fresh && !busy.contains(file.getFileName().toString().replace(PART, ""))) {
                 newest.add(new Aged(file, Files.getLastModifiedTime(file).toMillis(), Files.size(file)));
             }

@@ -57,7 +57,7 @@ public final class Leading {
                 deepest = Math.min(deepest, depth);
             }
             for (int depth : depths(target, proxies)) {
-                if (!mayLead(deepest, depth)) {
+                if (!mayRedirect(deepest, depth)) {
                     throw refused(
                             server,
                             to,
@@ -84,7 +84,7 @@ public final class Leading {
                 ErrorCode.REFUSED, server + " redirects to " + Reference.printable(to) + ", " + why);
     }
 
-    static boolean mayLead(int from, int to) {
+    static boolean mayRedirect(int from, int to) {
         return to <= from && to != NEVER;
     }
 
@@ -106,7 +106,7 @@ public final class Leading {
      * Returns whether a registry's login may be sent to a host: only to the registry itself and to hosts in the same
      * domain, such as auth.docker.io for registry-1.docker.io.
      */
-    static boolean mayHaveLogin(String registry, String host) {
+    static boolean mayReceiveLogin(String registry, String host) {
         if (host.equalsIgnoreCase(registry)) {
             return true;
         }

@@ -46,7 +46,7 @@ final class RegistryClient {
     private static final int TRIES = 4;
     private static final int MAX_WAIT_S = 60;
     private static final int PIECE_BYTES = 1 << 16;
-    private static final int MAX_TAGS_TOLD = 10;
+    private static final int MAX_TAGS_SHOWN = 10;
 
     /** The minimum progress of a download per minute. A slower download counts as stalled. */
     private static final long LEAST_BYTES = 1 << 16;
@@ -84,7 +84,7 @@ final class RegistryClient {
      * @return the response, with any status
      * @throws ClusterException if the registry is unreachable
      */
-    HttpURLConnection ask(String method, URI address, Map<String, String> headers, Path body) throws IOException {
+    HttpURLConnection send(String method, URI address, Map<String, String> headers, Path body) throws IOException {
         URI at = address;
         Set<Authorization> renewed = new HashSet<>();
         int redirects = 0;
@@ -217,7 +217,7 @@ final class RegistryClient {
 
     /** Fetches a small resource, or returns null if it does not exist. */
     byte[] find(String rest, Map<String, String> headers) throws IOException {
-        HttpURLConnection http = ask("GET", source.address(rest), headers, null);
+        HttpURLConnection http = send("GET", source.address(rest), headers, null);
         int status = Http.status(http);
         if (status == HttpURLConnection.HTTP_OK) {
             return Http.bytes(http);
@@ -231,7 +231,7 @@ final class RegistryClient {
 
     /** Builds the user's error for a failed request. */
     static ClusterException failure(Source source, Authorization by, int status, String body, String what) {
-        String said = said(body);
+        String said = errorDetail(body);
         String host = source.host();
         if (status == HttpURLConnection.HTTP_UNAUTHORIZED || status == HttpURLConnection.HTTP_FORBIDDEN) {
             if (by.redirectedTo() != null) {
@@ -260,7 +260,7 @@ final class RegistryClient {
     }
 
     /** Returns the first error message of a registry's response, in parentheses, or an empty string. */
-    private static String said(String body) {
+    private static String errorDetail(String body) {
         try {
             String message =
                     JSON.readTree(body).path("errors").path(0).path("message").asText();
@@ -281,18 +281,18 @@ final class RegistryClient {
         if (list != null) {
             JSON.readTree(list).path("tags").forEach(tag -> tags.add(Reference.printable(tag.asText())));
         }
-        String there = String.join(", ", tags.subList(0, Math.min(tags.size(), MAX_TAGS_TOLD)));
+        String there = String.join(", ", tags.subList(0, Math.min(tags.size(), MAX_TAGS_SHOWN)));
         return new ClusterException(
                 ErrorCode.NOT_FOUND,
                 tags.isEmpty()
                         ? "the registry " + source.host() + " has no repository " + source.repository()
                         : "the registry " + source.host() + " has no version " + version + " of " + source.repository()
-                                + "; available tags: " + there + (tags.size() > MAX_TAGS_TOLD ? " and others" : ""));
+                                + "; available tags: " + there + (tags.size() > MAX_TAGS_SHOWN ? " and others" : ""));
     }
 
     /** Whether it has a blob. */
     boolean has(Blob blob) throws IOException {
-        return Http.status(ask("HEAD", source.address("blobs/" + blob.digest()), Map.of(), null))
+        return Http.status(send("HEAD", source.address("blobs/" + blob.digest()), Map.of(), null))
                 == HttpURLConnection.HTTP_OK;
     }
 
@@ -335,7 +335,7 @@ final class RegistryClient {
 
     private void continueWith(Blob blob, Path part, long have, LongConsumer added) throws IOException {
         Map<String, String> range = have == 0 ? Map.of() : Map.of("Range", "bytes=" + have + "-");
-        HttpURLConnection http = ask("GET", source.address("blobs/" + blob.digest()), range, null);
+        HttpURLConnection http = send("GET", source.address("blobs/" + blob.digest()), range, null);
         int status = Http.status(http);
         long from = status == HttpURLConnection.HTTP_PARTIAL ? have : 0;
         if (status == HTTP_RANGE || (from > 0 && !startsAt(http, from))) {
@@ -395,14 +395,14 @@ final class RegistryClient {
 
     /** Uploads a blob. */
     void upload(Blob blob, Path file) throws IOException {
-        HttpURLConnection begun = ask("POST", source.address("blobs/uploads/"), Map.of(), null);
+        HttpURLConnection begun = send("POST", source.address("blobs/uploads/"), Map.of(), null);
         String location = begun.getHeaderField("Location");
         if (Http.status(begun) != HttpURLConnection.HTTP_ACCEPTED || location == null) {
             throw failure(begun, "a new layer upload");
         }
         URI to = requests.follow(addressOf(begun), location);
         URI whole = URI.create(to + (to.getRawQuery() == null ? "?" : "&") + "digest=" + blob.digest());
-        HttpURLConnection sent = ask("PUT", whole, Map.of("Content-Type", "application/octet-stream"), file);
+        HttpURLConnection sent = send("PUT", whole, Map.of("Content-Type", "application/octet-stream"), file);
         if (Http.status(sent) != HttpURLConnection.HTTP_CREATED) {
             throw failure(sent, "the upload of a layer");
         }

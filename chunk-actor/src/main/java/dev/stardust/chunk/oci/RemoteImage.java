@@ -27,7 +27,7 @@ import java.util.concurrent.atomic.AtomicLong;
 /** Pulls a container image from an image registry into a directory, as an OCI image layout. */
 public final class RemoteImage {
     private static final ObjectMapper JSON = new ObjectMapper();
-    private static final int AT_ONCE = 4;
+    private static final int PARALLEL_DOWNLOADS = 4;
     private static final int MAX_LAYERS = 1000;
     private static final String ACCEPTED = String.join(
             ", ",
@@ -96,7 +96,7 @@ public final class RemoteImage {
         if (reference.digest() != null) {
             require(reference.digest(), root);
         }
-        JsonNode found = kept(root);
+        JsonNode found = saveAndParse(root);
         if (found.path("schemaVersion").asInt() == 1) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
@@ -119,7 +119,7 @@ public final class RemoteImage {
             return null;
         }
         require(blob.digest(), bytes);
-        return kept(bytes);
+        return saveAndParse(bytes);
     }
 
     private void require(String digest, byte[] bytes) throws BadArchiveException {
@@ -130,7 +130,7 @@ public final class RemoteImage {
         }
     }
 
-    private JsonNode kept(byte[] bytes) throws IOException {
+    private JsonNode saveAndParse(byte[] bytes) throws IOException {
         readBytes += bytes.length;
         if (readBytes > Http.MAX_JSON_BYTES) {
             throw new BadArchiveException("the manifests and configuration of " + reference + " exceed the limit of "
@@ -191,7 +191,7 @@ public final class RemoteImage {
 
     private void fetch(LayerCache cache, Set<Blob> layers, long total, Progress progress) throws IOException {
         AtomicLong done = new AtomicLong();
-        ExecutorService threads = Executors.newFixedThreadPool(AT_ONCE, work -> {
+        ExecutorService threads = Executors.newFixedThreadPool(PARALLEL_DOWNLOADS, work -> {
             Thread thread = new Thread(work, "layer-of-" + reference.repository());
             thread.setDaemon(true);
             return thread;

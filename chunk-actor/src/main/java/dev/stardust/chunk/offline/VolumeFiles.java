@@ -39,16 +39,16 @@ final class VolumeFiles {
                 removeStaleDeltas(name);
             }
         }
-        removeWithoutFirst(volumes);
+        removeOrphanedDeltas(volumes);
     }
 
     /** The names of all volumes, sorted. */
     List<String> names() throws IOException {
-        return firstFiles(volumes).stream().sorted().toList();
+        return mainFiles(volumes).stream().sorted().toList();
     }
 
     /** Returns the names of the main (.tiny) files in a directory, without the suffix. */
-    private static List<String> firstFiles(Path folder) throws IOException {
+    private static List<String> mainFiles(Path folder) throws IOException {
         List<String> names = new ArrayList<>();
         try (DirectoryStream<Path> files = Files.newDirectoryStream(folder, "*" + LayeredVolume.SUFFIX)) {
             for (Path file : files) {
@@ -123,7 +123,7 @@ final class VolumeFiles {
     void remove(String name) throws IOException {
         Files.delete(volume(name));
         NativeFile.syncDirectory(volumes);
-        removeWithoutFirst(volumes);
+        removeOrphanedDeltas(volumes);
     }
 
     private void removeStaleDeltas(String name) throws IOException {
@@ -139,8 +139,8 @@ final class VolumeFiles {
     }
 
     /** Removes deltas whose volume is gone. */
-    private static void removeWithoutFirst(Path folder) throws IOException {
-        Set<String> names = new HashSet<>(firstFiles(folder));
+    private static void removeOrphanedDeltas(Path folder) throws IOException {
+        Set<String> names = new HashSet<>(mainFiles(folder));
         try (DirectoryStream<Path> deltas = Files.newDirectoryStream(folder, "*.????????.delta")) {
             for (Path delta : deltas) {
                 String name = delta.getFileName().toString().replaceFirst("\\.[0-9a-f]{8}\\.delta$", "");
@@ -166,12 +166,12 @@ final class VolumeFiles {
     /** Removes the layers that no volume needs. */
     void removeUnneededLayers() throws IOException {
         Set<ChunkId> needed = neededLayers();
-        for (String name : firstFiles(layers)) {
+        for (String name : mainFiles(layers)) {
             if (!name.matches("[0-9a-f]{64}") || !needed.contains(ChunkId.ofHex(name))) {
                 Files.delete(layers.resolve(name + LayeredVolume.SUFFIX));
             }
         }
         NativeFile.syncDirectory(layers);
-        removeWithoutFirst(layers);
+        removeOrphanedDeltas(layers);
     }
 }

@@ -24,7 +24,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 
 /**
- * Sends chunk requests to the {@link ChunkShards} actors of other hosts. Its futures fail with {@link NotNowException},
+ * Sends chunk requests to the {@link ChunkShards} actors of other hosts. Its futures fail with {@link RetryLaterException},
  * {@link ChunkTransferException} or a timeout.
  */
 final class ChunkClient {
@@ -37,7 +37,7 @@ final class ChunkClient {
     private final ChunkOutbox outbox;
     private final long timeoutMs;
     private final AsyncPermits gets = new AsyncPermits(CONCURRENT_GETS);
-    private final Map<Long, Conversation> asked = new ConcurrentHashMap<>();
+    private final Map<Long, PendingRequest> asked = new ConcurrentHashMap<>();
     /** Starts at a random value, so that responses to this host's previous process match no current request. */
     private final AtomicLong nextRequest = new AtomicLong(new SecureRandom().nextLong());
 
@@ -69,7 +69,7 @@ final class ChunkClient {
 
     /** Delivers a response to its pending request, or drops it if there is none. */
     void onReply(Reply reply) {
-        Conversation waiting = asked.get(reply.requestId());
+        PendingRequest waiting = asked.get(reply.requestId());
         if (waiting != null) {
             waiting.take(reply);
         }
@@ -77,7 +77,7 @@ final class ChunkClient {
 
     private CompletableFuture<StreamSession> open(String host) {
         long id = nextRequest.getAndIncrement();
-        Conversation talk = ask(host, 0, new OpenStream(self, id));
+        PendingRequest talk = send(host, 0, new OpenStream(self, id));
         return talk.last(StreamOpened.class).thenApply(StreamOpened::session).whenComplete((s, f) -> asked.remove(id));
     }
 
@@ -90,8 +90,8 @@ final class ChunkClient {
 
     private CompletableFuture<Got> getNow(String host, long epoch, List<ChunkId> ids, boolean anywhere) {
         long id = nextRequest.getAndIncrement();
-        Arrivals arrivals = inbox.expect(host, id, ids);
-        Conversation talk = ask(host, epoch, new GetChunks(self, id, epoch, ChunkMessages.pack(ids), anywhere));
+        IncomingChunks arrivals = inbox.expect(host, id, ids);
+        PendingRequest talk = send(host, epoch, new GetChunks(self, id, epoch, ChunkMessages.pack(ids), anywhere));
         return talk.last(ChunksSent.class)
                 .thenCompose(sent -> {
                     List<ChunkId> missing = ChunkMessages.unpack(sent.missing());
@@ -130,7 +130,7 @@ final class ChunkClient {
             Function<Set<ChunkId>, CompletableFuture<List<StoredChunk>>> read) {
         long id = nextRequest.getAndIncrement();
         byte[] ids = ChunkMessages.pack(offered);
-        Conversation talk = ask(host, epoch, new PutChunks(self, id, epoch, ids, anywhere));
+        PendingRequest talk = send(host, epoch, new PutChunks(self, id, epoch, ids, anywhere));
         return talk.first(ChunksWanted.class)
                 .thenCompose(wanted -> read.apply(new HashSet<>(ChunkMessages.unpack(wanted.ids()))))
                 .thenCompose(toSend -> {
@@ -146,8 +146,8 @@ final class ChunkClient {
                 .whenComplete((done, failure) -> asked.remove(id));
     }
 
-    private Conversation ask(String host, long epoch, ChunkMessages.Request request) {
-        Conversation talk = new Conversation(host, epoch, timeoutMs);
+    private PendingRequest send(String host, long epoch, ChunkMessages.Request request) {
+        PendingRequest talk = new PendingRequest(host, epoch, timeoutMs);
         asked.put(request.requestId(), talk);
         if (!peers.tell(host, request)) {
             talk.fail(new ChunkTransferException("host " + host + " is unknown"));

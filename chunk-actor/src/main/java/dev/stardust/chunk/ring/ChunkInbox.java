@@ -35,7 +35,7 @@ final class ChunkInbox implements AutoCloseable {
     private final StreamTransport transport;
     private final Map<String, Incoming> incoming = new ConcurrentHashMap<>();
     private final Queue<StreamReceiver> replaced = new ConcurrentLinkedQueue<>();
-    private final Map<Key, Arrivals> awaited = new ConcurrentHashMap<>();
+    private final Map<Key, IncomingChunks> awaited = new ConcurrentHashMap<>();
     private final IdleStrategy idle = StreamIdle.napping(1);
     private final Thread thread;
     private volatile boolean closed;
@@ -58,8 +58,8 @@ final class ChunkInbox implements AutoCloseable {
     }
 
     /** Registers the chunks that a request expects. The caller must call {@link #forget} afterwards. */
-    Arrivals expect(String peer, long requestId, Collection<ChunkId> ids) {
-        Arrivals arrivals = new Arrivals(ids);
+    IncomingChunks expect(String peer, long requestId, Collection<ChunkId> ids) {
+        IncomingChunks arrivals = new IncomingChunks(ids);
         if (awaited.putIfAbsent(new Key(peer, requestId), arrivals) != null) {
             throw new IllegalArgumentException("host " + peer + " used request id " + requestId + " twice");
         }
@@ -139,7 +139,7 @@ final class ChunkInbox implements AutoCloseable {
         @Override
         public boolean onFrame(DirectBuffer buffer, int offset, int length) {
             try {
-                Arrivals arrivals = awaited.get(new Key(peer, ChunkFrame.requestId(buffer, offset, length)));
+                IncomingChunks arrivals = awaited.get(new Key(peer, ChunkFrame.requestId(buffer, offset, length)));
                 if (arrivals != null) {
                     arrivals.take(ChunkFrame.read(buffer, offset, length));
                 }

@@ -201,23 +201,23 @@ public final class ChunkNode implements AutoCloseable {
         List<String> order = new ArrayList<>();
         List<String> unlikely = new ArrayList<>();
         for (String member : by.readOrder(shard)) {
-            (likely(member) ? order : unlikely).add(member);
+            (seemsAlive(member) ? order : unlikely).add(member);
         }
         order.addAll(unlikely);
         return order;
     }
 
     /** Like {@link #order}, for writes: hosts with a full disk come after those with free space. */
-    List<String> takers(HashRing by, int shard) {
+    List<String> writeOrder(HashRing by, int shard) {
         List<String> order = order(by, shard);
         Set<String> spared = full();
         if (!spared.isEmpty()) {
-            order.sort(Comparator.comparing(member -> spared.contains(member) || !likely(member)));
+            order.sort(Comparator.comparing(member -> spared.contains(member) || !seemsAlive(member)));
         }
         return order;
     }
 
-    private boolean likely(String member) {
+    private boolean seemsAlive(String member) {
         if (member.equals(host)) {
             return true;
         }

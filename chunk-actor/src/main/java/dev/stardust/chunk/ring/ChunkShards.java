@@ -62,7 +62,7 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
     private final ActorRef<ChunkShard.Answer> answers;
     private final Map<Integer, ActorRef<ChunkShard.Command>> owned = new HashMap<>();
     private final ActorRef<ChunkShard.Command> others;
-    private final Map<Long, Gather> gathers = new HashMap<>();
+    private final Map<Long, ShardResults> gathers = new HashMap<>();
     private final Registry.Watch ringWatch;
     private long nextGather;
     private long epoch;
@@ -123,7 +123,7 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
 
     private Behavior<Command> onOpenStream(OpenStream request) {
         CompletableFuture.supplyAsync(() -> node.inbox().open(request.from()), node.blocking())
-                .thenAccept(session -> answer(request, new StreamOpened(request.requestId(), session)))
+                .thenAccept(session -> reply(request, new StreamOpened(request.requestId(), session)))
                 .exceptionally(failure -> fail(request, failure));
         return this;
     }
@@ -143,7 +143,7 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
 
     private Behavior<Command> read(GetChunks request) {
         if (node.client().outbox().queued(request.from()) >= ChunkNode.MAX_REPLIES) {
-            answer(request, new RequestFailed(request.requestId(), "too many chunks are queued for sending", true));
+            reply(request, new RequestFailed(request.requestId(), "too many chunks are queued for sending", true));
             return this;
         }
         toShards(
@@ -162,13 +162,13 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
         CompletableFuture<Void> sending = chunks.isEmpty()
                 ? CompletableFuture.completedFuture(null)
                 : node.client().outbox().send(request.from(), request.requestId(), chunks);
-        sending.thenRun(() -> answer(request, new ChunksSent(request.requestId(), ChunkMessages.pack(missing))))
+        sending.thenRun(() -> reply(request, new ChunksSent(request.requestId(), ChunkMessages.pack(missing))))
                 .exceptionally(failure -> fail(request, failure));
     }
 
     private Behavior<Command> onPutChunks(PutChunks request) {
         if (node.inbox().requests() >= ChunkNode.MAX_REQUESTS) {
-            answer(
+            reply(
                     request,
                     new RequestFailed(request.requestId(), "too many incoming chunk transfers are in progress", true));
             return this;
@@ -187,13 +187,13 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
 
     private void await(PutChunks request, List<ChunkId> wanted) {
         ActorRef<Command> self = getContext().getSelf();
-        Arrivals arrivals = node.inbox().expect(request.from(), request.requestId(), wanted);
+        IncomingChunks arrivals = node.inbox().expect(request.from(), request.requestId(), wanted);
         arrivals.all()
                 .orTimeout(node.timeoutMs(), TimeUnit.MILLISECONDS)
                 .whenComplete((chunks, failure) -> node.inbox().forget(request.from(), request.requestId()))
                 .thenAccept(chunks -> self.tell(new Arrived(request, chunks)))
                 .exceptionally(failure -> fail(request, failure));
-        answer(request, new ChunksWanted(request.requestId(), ChunkMessages.pack(wanted)));
+        reply(request, new ChunksWanted(request.requestId(), ChunkMessages.pack(wanted)));
         arrivals.without(List.of());
     }
 
@@ -208,7 +208,7 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
                         StoredChunk::id,
                         (key, chunks) -> new ChunkShard.Write(key, request.epoch(), chunks, answers)),
                 written -> CompletableFuture.runAsync(this::sync, node.blocking())
-                        .thenRun(() -> answer(request, new ChunksStored(request.requestId())))
+                        .thenRun(() -> reply(request, new ChunksStored(request.requestId())))
                         .exceptionally(failure -> fail(request, failure)));
         return this;
     }
@@ -223,7 +223,7 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
 
     private Behavior<Command> onShardAnswered(ShardAnswered message) {
         long key = message.answer().key();
-        Gather gather = gathers.get(key);
+        ShardResults gather = gathers.get(key);
         if (gather != null && gather.add(message.answer())) {
             gathers.remove(key);
         }
@@ -252,11 +252,11 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
         ChunkShard.Operation make(long key, List<T> part);
     }
 
-    private <T> void toShards(Task<T> task, Consumer<Gather> then) {
+    private <T> void toShards(Task<T> task, Consumer<ShardResults> then) {
         try {
             Map<ActorRef<ChunkShard.Command>, List<T>> parts = parts(task);
             long key = nextGather++;
-            Gather gather = new Gather(parts.size(), done -> conclude(task.request(), done, then));
+            ShardResults gather = new ShardResults(parts.size(), done -> conclude(task.request(), done, then));
             if (parts.isEmpty()) {
                 conclude(task.request(), gather, then);
                 return;
@@ -284,22 +284,22 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
         return parts;
     }
 
-    private void conclude(Request request, Gather done, Consumer<Gather> then) {
+    private void conclude(Request request, ShardResults done, Consumer<ShardResults> then) {
         if (done.currentEpoch() != 0) {
-            answer(request, new WrongEpoch(request.requestId(), done.currentEpoch()));
+            reply(request, new WrongEpoch(request.requestId(), done.currentEpoch()));
         } else if (!done.failure().isEmpty()) {
-            answer(request, new RequestFailed(request.requestId(), done.failure(), false));
+            reply(request, new RequestFailed(request.requestId(), done.failure(), false));
         } else {
             then.accept(done);
         }
     }
 
-    private void answer(Request request, Reply reply) {
+    private void reply(Request request, Reply reply) {
         node.peers().tell(request.from(), reply);
     }
 
     private Void fail(Request request, Throwable failure) {
-        answer(request, new RequestFailed(request.requestId(), Causes.text(failure), false));
+        reply(request, new RequestFailed(request.requestId(), Causes.text(failure), false));
         return null;
     }
 }

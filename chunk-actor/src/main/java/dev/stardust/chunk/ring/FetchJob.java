@@ -41,7 +41,7 @@ final class FetchJob {
     private final Map<String, List<ChunkId>> lacking = new HashMap<>();
     private long deadlineNs;
     private String lastProblem = "";
-    private boolean notNow;
+    private boolean retryLater;
     private int here;
     private int fetched;
     private long fetchedBytes;
@@ -91,10 +91,10 @@ final class FetchJob {
             }
             ring = node.currentRing();
             plan = plan(ring);
-            pace = notNow
+            pace = retryLater
                     ? CompletableFuture.delayedExecutor(RETRY_MS, TimeUnit.MILLISECONDS, node.blocking())
                     : node.blocking();
-            notNow = false;
+            retryLater = false;
         }
         List<CompletableFuture<Void>> lanes = new ArrayList<>();
         plan.forEach((target, ids) -> {
@@ -128,13 +128,13 @@ final class FetchJob {
         if (from >= batches.size()) {
             return CompletableFuture.completedFuture(null);
         }
-        return ask(ring, target, batches.get(from))
+        return request(ring, target, batches.get(from))
                 .thenCompose(goOn ->
                         goOn ? lane(ring, target, batches, from + LANES) : CompletableFuture.completedFuture(null));
     }
 
     /** Requests one batch. Completes with whether to send this host more requests in this round. */
-    private CompletableFuture<Boolean> ask(HashRing ring, Target target, List<ChunkId> batch) {
+    private CompletableFuture<Boolean> request(HashRing ring, Target target, List<ChunkId> batch) {
         return node.client()
                 .get(target.host(), ring.epoch(), batch, target.anywhere())
                 .handleAsync(
@@ -151,8 +151,8 @@ final class FetchJob {
 
     private synchronized void onFailure(Target target, List<ChunkId> batch, Throwable failure) {
         lastProblem = "host " + target.host() + ": " + Causes.text(failure);
-        if (failure instanceof NotNowException) {
-            notNow = true;
+        if (failure instanceof RetryLaterException) {
+            retryLater = true;
             return;
         }
         node.suspect(target.host());

@@ -35,7 +35,7 @@ final class RingSink implements ChunkSink {
     private static final int ATTEMPTS = 2;
     private static final long RETRY_MS = 100;
     private static final int MAX_RETRIES = 300;
-    private static final long LOOK_AGAIN_MS = 50;
+    private static final long POLL_INTERVAL_MS = 50;
 
     private final ChunkNode node;
     private final int zstdLevel;
@@ -76,12 +76,12 @@ final class RingSink implements ChunkSink {
         HashRing ring = node.currentRing();
         int shard = ChunkNode.shardOf(id);
         int copies = ring.owners(shard).size();
-        List<String> hosts = node.takers(ring, shard).subList(0, copies);
+        List<String> hosts = node.writeOrder(ring, shard).subList(0, copies);
         boolean mine = hosts.contains(node.host());
         if (mine && copies == 1) {
             return zstdLevel == node.store().zstdLevel() || node.store().has(id)
                     ? node.store().put(id, raw)
-                    : node.store().put(keep(ChunkCodec.encode(id, raw, zstdLevel)));
+                    : node.store().put(heapCopy(ChunkCodec.encode(id, raw, zstdLevel)));
         }
         Item item = new Item(stored(id, raw));
         int added = mine ? node.store().put(item.chunk) : 0;
@@ -125,10 +125,10 @@ final class RingSink implements ChunkSink {
         } catch (CorruptChunkException e) {
             LOG.warn("the local copy of a chunk is damaged, storing the chunk again: {}", e.getMessage());
         }
-        return keep(ChunkCodec.encode(id, raw, zstdLevel));
+        return heapCopy(ChunkCodec.encode(id, raw, zstdLevel));
     }
 
-    private static StoredChunk keep(StoredChunk chunk) {
+    private static StoredChunk heapCopy(StoredChunk chunk) {
         byte[] bytes = new byte[chunk.bytes().remaining()];
         chunk.bytes().get(chunk.bytes().position(), bytes);
         return new StoredChunk(chunk.id(), chunk.rawLength(), chunk.compressed(), ByteBuffer.wrap(bytes));
@@ -170,7 +170,7 @@ final class RingSink implements ChunkSink {
             return;
         }
         Throwable cause = Causes.of(problem);
-        if (cause instanceof NotNowException && batch.retries() < MAX_RETRIES) {
+        if (cause instanceof RetryLaterException && batch.retries() < MAX_RETRIES) {
             Batch again = new Batch(batch.host(), batch.items(), batch.attempt(), batch.retries() + 1);
             CompletableFuture.delayedExecutor(RETRY_MS, TimeUnit.MILLISECONDS, node.blocking())
                     .execute(() -> dispatch(again));
@@ -208,7 +208,7 @@ final class RingSink implements ChunkSink {
             HashRing ring = node.currentRing();
             Map<String, List<Item>> byHost = new HashMap<>();
             for (Item item : batch.items()) {
-                String other = node.takers(ring, ChunkNode.shardOf(item.chunk.id())).stream()
+                String other = node.writeOrder(ring, ChunkNode.shardOf(item.chunk.id())).stream()
                         .filter(host -> !item.tried.contains(host))
                         .findFirst()
                         .orElse(null);
@@ -265,7 +265,7 @@ final class RingSink implements ChunkSink {
     @SuppressWarnings("WaitNotInLoop") // flushUntil is the loop
     private void awaitChange() throws IOException {
         try {
-            wait(LOOK_AGAIN_MS);
+            wait(POLL_INTERVAL_MS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new InterruptedIOException("interrupted while sending chunks to other hosts");

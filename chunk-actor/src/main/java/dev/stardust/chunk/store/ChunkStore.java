@@ -36,7 +36,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     public static final int SEGMENT_BYTES = 256 << 20;
 
     private final Path folder;
-    private final FolderLock folderLock;
+    private final DirectoryLock folderLock;
     private final ChunkIndex index = new ChunkIndex();
     private final SegmentLedger ledger;
     private final SegmentLog segments;
@@ -56,7 +56,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     private boolean closed;
     private volatile int zstdLevel = ChunkCodec.DEFAULT_LEVEL;
 
-    private ChunkStore(Path folder, int segmentBytes, FileOpener opener, FolderLock folderLock) throws IOException {
+    private ChunkStore(Path folder, int segmentBytes, FileOpener opener, DirectoryLock folderLock) throws IOException {
         this.folder = folder;
         this.folderLock = folderLock;
         quarantine = new Quarantine(folder);
@@ -78,7 +78,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     /** Like {@link #open(Path)}, with a custom segment size limit and file opener. */
     public static ChunkStore open(Path folder, int segmentBytes, FileOpener opener) throws IOException {
         DurableFolder.create(folder);
-        FolderLock lock = new FolderLock(folder);
+        DirectoryLock lock = new DirectoryLock(folder);
         try {
             return new ChunkStore(folder, segmentBytes, opener, lock);
         } catch (IOException | RuntimeException e) {
@@ -132,7 +132,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         enter();
         try {
             // Compressed outside the lock, and only when it is new.
-            return keep(id) ? 0 : ledger.append(ChunkCodec.encode(id, raw, zstdLevel), this::keep);
+            return touchIfPresent(id) ? 0 : ledger.append(ChunkCodec.encode(id, raw, zstdLevel), this::touchIfPresent);
         } finally {
             leave();
         }
@@ -147,11 +147,11 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     public int put(StoredChunk chunk) throws IOException {
         enter();
         try {
-            if (keep(chunk.id())) {
+            if (touchIfPresent(chunk.id())) {
                 return 0;
             }
             ChunkCodec.decode(chunk);
-            return ledger.append(chunk, this::keep);
+            return ledger.append(chunk, this::touchIfPresent);
         } finally {
             leave();
         }
@@ -162,7 +162,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     public boolean has(ChunkId id) throws IOException {
         enter();
         try {
-            return keep(id);
+            return touchIfPresent(id);
         } finally {
             leave();
         }
@@ -204,7 +204,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     }
 
     /** Reads a chunk. A damaged chunk is quarantined, so that a later put can store a good copy. */
-    private <T> T sound(Hit hit, Use<T> use) throws IOException {
+    private <T> T readOrQuarantine(Hit hit, Use<T> use) throws IOException {
         try {
             return use.of(hit.read());
         } catch (CorruptChunkException e) {
@@ -227,7 +227,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         enter();
         try {
             Hit hit = find(id);
-            return hit == null ? Optional.empty() : Optional.of(sound(hit, ChunkCodec::decode));
+            return hit == null ? Optional.empty() : Optional.of(readOrQuarantine(hit, ChunkCodec::decode));
         } finally {
             leave();
         }
@@ -245,7 +245,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
                 throw new CorruptChunkException(
                         "chunk " + id + " has " + hit.header.rawLength() + " bytes, not " + rawLength);
             }
-            sound(hit, chunk -> {
+            readOrQuarantine(hit, chunk -> {
                 ChunkCodec.decode(chunk, address);
                 return chunk;
             });
@@ -262,7 +262,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
             if (hit == null) {
                 return Optional.empty();
             }
-            StoredChunk c = sound(hit, chunk -> chunk);
+            StoredChunk c = readOrQuarantine(hit, chunk -> chunk);
             byte[] copy = new byte[c.bytes().remaining()];
             c.bytes().get(c.bytes().position(), copy);
             return Optional.of(new StoredChunk(id, c.rawLength(), c.compressed(), ByteBuffer.wrap(copy)));
@@ -367,7 +367,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     }
 
     /** Returns whether the chunk is stored, and protects it from a running garbage collection. */
-    private boolean keep(ChunkId id) throws IOException {
+    private boolean touchIfPresent(ChunkId id) throws IOException {
         Hit hit = find(id);
         return hit != null && index.touch(ChunkIndex.fingerprint(id), hit.place);
     }
@@ -383,7 +383,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
      *     lost
      */
     public SweepReport collect(Root root, IntPredicate held, boolean dryRun) throws IOException {
-        return alone(() -> {
+        return exclusively(() -> {
             writers.nextEpoch(index::nextEpoch);
             try {
                 writers.awaitEarlier();
@@ -405,7 +405,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
 
     /** Starts a stepwise garbage collection. Fails while another collection is freeing space. */
     public Marking mark() throws IOException {
-        return alone(() -> new Marking(this, index, ledger, writers));
+        return exclusively(() -> new Marking(this, index, ledger, writers));
     }
 
     /** A step of a collection. */
@@ -414,7 +414,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         T run() throws IOException;
     }
 
-    <T> T alone(Collecting<T> step) throws IOException {
+    <T> T exclusively(Collecting<T> step) throws IOException {
         if (!collecting.tryLock()) {
             throw new IOException("garbage collection is already running in this chunk store: wait for it to finish");
         }
@@ -526,20 +526,20 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
      * For a {@link Sweeper}: truncates the untouched records at the end of the active segment, and returns their size.
      * An import that filled the disk leaves such records, and truncating them needs no free space.
      */
-    long cutTail() throws IOException {
+    long truncateGarbageTail() throws IOException {
         life.writeLock().lock();
         try {
-            return ledger.cutTail();
+            return ledger.truncateGarbageTail();
         } finally {
             life.writeLock().unlock();
         }
     }
 
     /** For a {@link Sweeper}: copies a record to the active segment, and returns its size. */
-    int appendAgain(SegmentFile from, int offset, long place) throws IOException {
+    int copyRecord(SegmentFile from, int offset, long place) throws IOException {
         enter();
         try {
-            return ledger.appendAgain(from, offset, place);
+            return ledger.copyRecord(from, offset, place);
         } finally {
             leave();
         }

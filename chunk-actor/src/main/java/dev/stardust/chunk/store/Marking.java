@@ -25,7 +25,7 @@ public final class Marking {
 
     /** Makes {@link #isSettled} also wait for the writers that have started up to now. */
     public void hold() throws IOException {
-        epoch = store.alone(() -> {
+        epoch = store.exclusively(() -> {
             requireLatest();
             writers.nextEpoch(() -> {});
             return writers.epoch();
@@ -50,7 +50,7 @@ public final class Marking {
 
     /** Frees all unmarked chunks by punching holes, without moving any chunk. */
     public SweepReport free() throws IOException {
-        return store.alone(() -> {
+        return store.exclusively(() -> {
             requireLatest();
             if (!isSettled()) {
                 throw new IOException(
@@ -58,7 +58,7 @@ public final class Marking {
                                 + " progress");
             }
             store.pins().forEach(this::keep);
-            return new Puncher(store, index, ledger).punch();
+            return new HolePuncher(store, index, ledger).punch();
         });
     }
 }

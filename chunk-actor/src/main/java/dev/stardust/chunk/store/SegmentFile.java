@@ -125,7 +125,7 @@ final class SegmentFile implements AutoCloseable {
     }
 
     /** Returns whether a crash left the segment with an incomplete header. Such a segment holds no chunks. */
-    static boolean unborn(Path path) throws IOException {
+    static boolean hasIncompleteHeader(Path path) throws IOException {
         return Files.size(path) < SegmentFormat.HEADER_BYTES;
     }
 

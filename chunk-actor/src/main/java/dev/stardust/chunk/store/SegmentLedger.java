@@ -64,7 +64,7 @@ final class SegmentLedger {
         return at.recordBytes();
     }
 
-    synchronized int appendAgain(SegmentFile from, int offset, long place) throws IOException {
+    synchronized int copyRecord(SegmentFile from, int offset, long place) throws IOException {
         groupSync.check();
         SegmentFormat.Header h = RecordReader.local().header(from.file(), offset);
         if (h == null) {
@@ -100,8 +100,8 @@ final class SegmentLedger {
         segments.rollIfWritten();
     }
 
-    /** See {@link ChunkStore#cutTail}. The caller must exclude readers. */
-    synchronized long cutTail() throws IOException {
+    /** See {@link ChunkStore#truncateGarbageTail}. The caller must exclude readers. */
+    synchronized long truncateGarbageTail() throws IOException {
         groupSync.check();
         SegmentFile active = segments.active();
         if (active == null || quarantine.containsAnyOf(active.number())) {
@@ -145,7 +145,7 @@ final class SegmentLedger {
     }
 
     /** Updates a full segment's index file and the totals after garbage collection has punched out records. */
-    synchronized void thinned(int number, SegmentIndex rest, long goneRawBytes, long goneStoredBytes)
+    synchronized void recordsPunched(int number, SegmentIndex rest, long goneRawBytes, long goneStoredBytes)
             throws IOException {
         segments.file(number).writeIndex(rest);
         rawBytes -= goneRawBytes;

@@ -58,7 +58,7 @@ final class SegmentLog implements AutoCloseable {
         List<Integer> numbers = SegmentReader.list(folder);
         if (!numbers.isEmpty()) {
             Path newest = SegmentFile.path(folder, numbers.get(numbers.size() - 1));
-            if (SegmentFile.unborn(newest)) {
+            if (SegmentFile.hasIncompleteHeader(newest)) {
                 Files.delete(newest);
                 numbers = numbers.subList(0, numbers.size() - 1);
             }
@@ -133,9 +133,8 @@ final class SegmentLog implements AutoCloseable {
             NativeFile.syncDirectory(folder);
             if (HostSystem.IS_LINUX) {
                 gone.file()
-                        .truncate(
-                                0); // Workers that have read the segment still hold it open, so deleting alone would
-                                    // not free its space.
+                        .truncate(0); // Workers that have read the segment still hold it open, so deleting alone would
+                // not free its space.
             }
         }
     }

@@ -29,7 +29,7 @@ final class SegmentScanner {
     void scan(Visitor visitor) throws IOException {
         long at = SegmentFormat.HEADER_BYTES;
         while (at < size) {
-            SegmentFormat.Header h = soundRecord(at, false);
+            SegmentFormat.Header h = validRecord(at, false);
             if (h == null) {
                 long next = nextRecord(at + SegmentFormat.ALIGNMENT);
                 if (next < 0) {
@@ -43,7 +43,7 @@ final class SegmentScanner {
         }
     }
 
-    private SegmentFormat.Header soundRecord(long at, boolean content) throws IOException {
+    private SegmentFormat.Header validRecord(long at, boolean content) throws IOException {
         RecordReader reader = RecordReader.local();
         SegmentFormat.Header h = reader.header(file, at);
         if (h == null || at + h.recordBytes() > size) {
@@ -71,7 +71,7 @@ final class SegmentScanner {
         for (long start = from; start < size; start += WINDOW_BYTES) {
             long n = file.readUpTo(start, window.address(), Math.min(WINDOW_BYTES, size - start));
             for (int i = 0; i + SegmentFormat.ALIGNMENT <= n; i += SegmentFormat.ALIGNMENT) {
-                if (SegmentFormat.looksLikeRecord(window.buffer(), i) && soundRecord(start + i, true) != null) {
+                if (SegmentFormat.looksLikeRecord(window.buffer(), i) && validRecord(start + i, true) != null) {
                     return start + i;
                 }
             }

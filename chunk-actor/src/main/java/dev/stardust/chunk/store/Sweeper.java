@@ -19,7 +19,7 @@ final class Sweeper {
     /**
      * The fraction of garbage from which a segment is compacted. Below it, copying costs too much for the space gained.
      */
-    private static final double WORTH_IT = 0.25;
+    private static final double MIN_GARBAGE_RATIO = 0.25;
 
     private final ChunkStore store;
     private final ChunkIndex index;
@@ -93,7 +93,7 @@ final class Sweeper {
     }
 
     private void cutTail() throws IOException {
-        long cut = store.cutTail();
+        long cut = store.truncateGarbageTail();
         deadBytes += cut;
         freedBytes += cut;
     }
@@ -110,7 +110,7 @@ final class Sweeper {
         long dead = records.end() - SegmentFormat.HEADER_BYTES - live;
         liveBytes += live;
         deadBytes += dead;
-        boolean worthIt = live == 0 || dead >= WORTH_IT * (live + dead);
+        boolean worthIt = live == 0 || dead >= MIN_GARBAGE_RATIO * (live + dead);
         if (!worthIt || (live > 0 && held.test(number))) {
             return;
         }
@@ -139,7 +139,7 @@ final class Sweeper {
             long place = ChunkIndex.place(file.number(), records.offset(i));
             if (!index.removeUntouched(records.fingerprint(i), place)) {
                 try {
-                    moved += store.appendAgain(file, records.offset(i), place);
+                    moved += store.copyRecord(file, records.offset(i), place);
                 } catch (CorruptChunkException e) {
                     LOG.warn(
                             "garbage collection cannot compact segment {}, because a chunk in it is damaged: {}",

@@ -283,7 +283,7 @@ public final class DeltaVolume implements Volume {
      * Flushes, then removes blocks from the delta and frees their space. The base must already hold the same content
      * durably.
      */
-    synchronized void giveBack(List<BlockRange> ranges) throws IOException {
+    synchronized void discardBlocks(List<BlockRange> ranges) throws IOException {
         flush();
         for (BlockRange r : ranges) {
             map.remove(r.from(), r.to());
@@ -328,7 +328,7 @@ public final class DeltaVolume implements Volume {
     }
 
     /** Takes over the dirty block tracking of a volume that no longer receives writes. */
-    void trackFor(DeltaVolume other) {
+    void takeOverTracking(DeltaVolume other) {
         DirtyBlocks noted = other.takeTracked(); // Never hold both locks: a read takes them in the opposite order.
         synchronized (this) {
             tracked = noted;
@@ -347,11 +347,10 @@ public final class DeltaVolume implements Volume {
     }
 
     /** Marks blocks as written and discards all data. Afterwards only {@link #present} is meaningful. */
-    synchronized void remember(DirtyBlocks written) throws IOException {
+    synchronized void keepOnlyBlockMap(DirtyBlocks written) throws IOException {
         written.forEach(b -> map.add(b, b + 1));
-        file
-                .sync(); // Makes the previous commit's second copies durable before this commit overwrites the first
-                         // copies.
+        file.sync(); // Makes the previous commit's second copies durable before this commit overwrites the first
+        // copies.
         map.commit();
         file.punchHole(dataPosition, sizeBytes);
     }
@@ -413,14 +412,14 @@ public final class DeltaVolume implements Volume {
             return;
         }
         try {
-            closeAlone();
+            closeWithoutBase();
         } finally {
             base.close();
         }
     }
 
     /** As {@link #close}, but leaves the base open. */
-    synchronized void closeAlone() throws IOException {
+    synchronized void closeWithoutBase() throws IOException {
         if (closed) {
             return;
         }

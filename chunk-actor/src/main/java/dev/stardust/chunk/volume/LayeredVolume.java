@@ -265,7 +265,7 @@ public final class LayeredVolume implements Volume {
             return 0;
         }
         tiny.replace(windows);
-        delta.giveBack(windows.stream()
+        delta.discardBlocks(windows.stream()
                 .map(w -> new DeltaVolume.BlockRange(
                         w.number() * WINDOW_BLOCKS,
                         Math.min((w.number() + 1) * WINDOW_BLOCKS, DeltaFormat.blocks(sizeBytes()))))

@@ -53,7 +53,7 @@ public final class MachineDisk implements Volume {
     private volatile DeltaVolume top;
 
     /** Held while lower layers are merged or rebased. Acquire it before the lock on this. */
-    private final Object tidying = new Object();
+    private final Object maintenanceLock = new Object();
 
     /** The next top layer, created in advance. */
     private DeltaVolume next;
@@ -103,7 +103,7 @@ public final class MachineDisk implements Volume {
         requireDelta(0);
         first = delta(0, ground, null);
         if (use == Use.WRITE) {
-            forgetBelow(files.ground()); // Completes a rebase that a crash interrupted.
+            deleteLayersBelow(files.ground()); // Completes a rebase that a crash interrupted.
         }
     }
 
@@ -179,7 +179,7 @@ public final class MachineDisk implements Volume {
      */
     public synchronized int freeze() throws IOException {
         prepareFreeze();
-        next.trackFor(top);
+        next.takeOverTracking(top);
         layers.put(layers.lastKey() + 1, next);
         top = next;
         next = null;
@@ -188,7 +188,7 @@ public final class MachineDisk implements Volume {
 
     /** Undoes a {@link #freeze}, for example after a failed snapshot: merges the top layer into the one below. */
     public void thaw(int layer) throws IOException {
-        synchronized (tidying) {
+        synchronized (maintenanceLock) {
             while (!closing && thawSome(layer)) {
                 LockSupport.parkNanos(THAW_REST_NS); // Lets the guest write between batches.
             }
@@ -204,10 +204,10 @@ public final class MachineDisk implements Volume {
         List<DeltaVolume.BlockRange> batch = top.firstPresent(THAWED_BLOCKS);
         if (batch.isEmpty()) {
             DeltaVolume empty = top;
-            below.trackFor(empty);
+            below.takeOverTracking(empty);
             layers.remove(layer);
             top = below;
-            empty.closeAlone();
+            empty.closeWithoutBase();
             Files.deleteIfExists(files.extents(layer));
             Files.delete(files.delta(layer));
             return false;
@@ -220,7 +220,7 @@ public final class MachineDisk implements Volume {
             }
         }
         below.flush();
-        top.giveBack(batch);
+        top.discardBlocks(batch);
         return true;
     }
 
@@ -229,7 +229,7 @@ public final class MachineDisk implements Volume {
      * describe the same content.
      */
     public void rebase(int layer) throws IOException {
-        synchronized (tidying) {
+        synchronized (maintenanceLock) {
             Volume chunks = grounds.open(ExtentMap.open(files.extents(layer)));
             Volume before = ground;
             List<DeltaVolume> old;
@@ -248,29 +248,29 @@ public final class MachineDisk implements Volume {
             }
             for (DeltaVolume each : old) {
                 if (each != first) {
-                    each.closeAlone();
+                    each.closeWithoutBase();
                 }
             }
             before.close();
-            forgetBelow(layer);
+            deleteLayersBelow(layer);
         }
     }
 
     /** Deletes the layers between layer 0 and {@code layer}, and records their written blocks in layer 0. */
-    private void forgetBelow(int layer) throws IOException {
+    private void deleteLayersBelow(int layer) throws IOException {
         for (int n = 1; n < layer; n++) {
             if (Files.exists(files.delta(n))) {
                 DeltaVolume old = delta(n, ground, null);
                 try {
-                    first.remember(old.present());
+                    first.keepOnlyBlockMap(old.present());
                 } finally {
-                    old.closeAlone();
+                    old.closeWithoutBase();
                 }
                 Files.delete(files.delta(n));
             }
             Files.deleteIfExists(files.extents(n));
         }
-        first.remember(new DirtyBlocks(0));
+        first.keepOnlyBlockMap(new DirtyBlocks(0));
     }
 
     /**
@@ -304,7 +304,7 @@ public final class MachineDisk implements Volume {
     /** Reports all blocks that may currently differ from the disk's original image, in ascending order. */
     public void forEachWritten(LongConsumer consumer) {
         DirtyBlocks written;
-        synchronized (tidying) {
+        synchronized (maintenanceLock) {
             synchronized (this) {
                 written = first.present();
                 layers.values().forEach(layer -> written.addAll(layer.present()));
@@ -328,7 +328,7 @@ public final class MachineDisk implements Volume {
     public void close() throws IOException {
         List<IOException> failures = new ArrayList<>();
         closing = true;
-        synchronized (tidying) {
+        synchronized (maintenanceLock) {
             synchronized (this) {
                 if (closed) {
                     return;
@@ -352,7 +352,7 @@ public final class MachineDisk implements Volume {
         }
         for (DeltaVolume layer : all) {
             try {
-                layer.closeAlone();
+                layer.closeWithoutBase();
             } catch (IOException e) {
                 failures.add(e);
             }

@@ -51,7 +51,7 @@ public final class ManifestVolume extends ExtentVolume {
             ExtentMap extents, SegmentReader segments, Consumer<int[]> awaited, Consumer<int[]> damaged)
             throws IOException {
         requireSameStore(extents, segments);
-        return new ManifestVolume(extents, new MendingLoader(extents, segments, damaged, System::nanoTime), awaited);
+        return new ManifestVolume(extents, new RepairingLoader(extents, segments, damaged, System::nanoTime), awaited);
     }
 
     private static void requireSameStore(ExtentMap extents, SegmentReader segments) throws IOException {

@@ -35,7 +35,7 @@ final class TinyVolume extends ReadOnlyVolume {
     private int entries;
 
     /** The number of entries that the header on disk records. */
-    private int toldEntries;
+    private int entriesInHeader;
 
     private TinyVolume(NativeFile file, TinyHeader header, Volume base, ChunkReader chunks) {
         this.file = file;
@@ -127,7 +127,7 @@ final class TinyVolume extends ReadOnlyVolume {
 
     private void load(int durable, boolean writable) throws IOException {
         entries = forEachEntry(file, durable, header.sizeBytes(), e -> windows.put(e.offset() / WINDOW_BYTES, e.id()));
-        toldEntries = writable ? durable : entries;
+        entriesInHeader = writable ? durable : entries;
         if (writable && file.size() > end()) {
             file.truncate(end());
         }
@@ -259,7 +259,7 @@ final class TinyVolume extends ReadOnlyVolume {
     private void writeHeader() throws IOException {
         TinyFormat.putHeader(head.buffer(), header, entries);
         file.write(0, head.address(), TinyFormat.HEADER_BYTES);
-        toldEntries = entries;
+        entriesInHeader = entries;
     }
 
     /** Adds the blocks of 4 KiB that its own windows cover. */
@@ -273,7 +273,7 @@ final class TinyVolume extends ReadOnlyVolume {
     public synchronized void close() throws IOException {
         try (base;
                 file) {
-            if (toldEntries != entries) {
+            if (entriesInHeader != entries) {
                 writeHeader();
                 file.sync();
             }

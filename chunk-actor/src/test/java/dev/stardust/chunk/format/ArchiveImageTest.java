@@ -1,6 +1,6 @@
 package dev.stardust.chunk.format;
 
-import static dev.stardust.chunk.format.Ext4Look.output;
+import static dev.stardust.chunk.format.Ext4Inspector.output;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -30,7 +30,7 @@ class ArchiveImageTest {
     Path dir;
 
     private String look(String request) throws Exception {
-        return Ext4Look.look(dir.resolve("image"), request);
+        return Ext4Inspector.look(dir.resolve("image"), request);
     }
 
     /** Names in a directory of the image. */

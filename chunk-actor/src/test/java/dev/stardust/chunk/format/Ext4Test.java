@@ -1,7 +1,7 @@
 package dev.stardust.chunk.format;
 
-import static dev.stardust.chunk.format.Ext4Look.look;
-import static dev.stardust.chunk.format.Ext4Look.output;
+import static dev.stardust.chunk.format.Ext4Inspector.look;
+import static dev.stardust.chunk.format.Ext4Inspector.output;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 

@@ -98,20 +98,20 @@ class ReferenceTest {
         int link = Leading.depth(InetAddress.getByName("fe80::1"));
         assertEquals(network, Leading.depth(InetAddress.getByName("fd00::1")));
         assertEquals(network, Leading.depth(InetAddress.getByName("100.64.0.1")));
-        assertTrue(Leading.mayLead(internet, internet) && Leading.mayLead(machine, network));
-        assertFalse(Leading.mayLead(internet, network) || Leading.mayLead(network, machine));
-        assertFalse(Leading.mayLead(machine, link));
+        assertTrue(Leading.mayRedirect(internet, internet) && Leading.mayRedirect(machine, network));
+        assertFalse(Leading.mayRedirect(internet, network) || Leading.mayRedirect(network, machine));
+        assertFalse(Leading.mayRedirect(machine, link));
     }
 
     @Test
     void loginsStayInTheirDomain() {
-        assertTrue(Leading.mayHaveLogin("registry-1.docker.io", "auth.docker.io"));
-        assertTrue(Leading.mayHaveLogin("registry.gitlab.com", "gitlab.com"));
-        assertTrue(Leading.mayHaveLogin("127.0.0.1", "127.0.0.1"));
-        assertFalse(Leading.mayHaveLogin("127.0.0.1", "1.0.0.1"));
-        assertFalse(Leading.mayHaveLogin("quay.io", "evil.io"));
-        assertFalse(Leading.mayHaveLogin("shop.co.uk", "evil.co.uk"));
-        assertFalse(Leading.mayHaveLogin("registry-1.docker.io", "auth.docker.io.evil.com"));
+        assertTrue(Leading.mayReceiveLogin("registry-1.docker.io", "auth.docker.io"));
+        assertTrue(Leading.mayReceiveLogin("registry.gitlab.com", "gitlab.com"));
+        assertTrue(Leading.mayReceiveLogin("127.0.0.1", "127.0.0.1"));
+        assertFalse(Leading.mayReceiveLogin("127.0.0.1", "1.0.0.1"));
+        assertFalse(Leading.mayReceiveLogin("quay.io", "evil.io"));
+        assertFalse(Leading.mayReceiveLogin("shop.co.uk", "evil.co.uk"));
+        assertFalse(Leading.mayReceiveLogin("registry-1.docker.io", "auth.docker.io.evil.com"));
     }
 
     @Test

@@ -257,10 +257,10 @@ class ArrivingDiskTest {
     void aReadTimesOutIfTheNodeNeverRepairsTheChunk() throws Exception {
         damage();
         AtomicLong nowNs = new AtomicLong();
-        MendingLoader loader = new MendingLoader(ExtentMap.open(extents), segments, numbers -> {}, nowNs::get);
+        RepairingLoader loader = new RepairingLoader(ExtentMap.open(extents), segments, numbers -> {}, nowNs::get);
         NativeBuffer chunk = new NativeBuffer(imported.manifest().length(1));
         assertThrows(ChunksAwaitedException.class, () -> loader.load(1, chunk.address()));
-        nowNs.addAndGet(MendingLoader.PATIENCE_NS);
+        nowNs.addAndGet(RepairingLoader.REPAIR_TIMEOUT_NS);
         assertThrows(CorruptChunkException.class, () -> loader.load(1, chunk.address()));
     }
 

@@ -120,7 +120,7 @@ public final class ClusterNode<T> implements AutoCloseable {
         }
         system = ActorSystem.create(guardian.get(), HostAddress.SYSTEM, setup);
         starts++;
-        endForSure((ExtendedActorSystem) Adapter.toClassic(system));
+        forceTermination((ExtendedActorSystem) Adapter.toClassic(system));
         followSeeds(system, seeds);
         var unused = system.getWhenTerminated().whenComplete((done, error) -> ended());
     }
@@ -129,7 +129,7 @@ public final class ClusterNode<T> implements AutoCloseable {
      * Forces termination after a timeout. Artery in Pekko 1.7 waits indefinitely for its streams to close, and a TLS
      * stream may never close. The system would keep its port, and no successor could start.
      */
-    private static void endForSure(ExtendedActorSystem ending) {
+    private static void forceTermination(ExtendedActorSystem ending) {
         CoordinatedShutdown.get(ending)
                 .addTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate(), "end-for-sure", () -> {
                     CompletableFuture.delayedExecutor(LAST_PHASE_S, TimeUnit.SECONDS)

@@ -69,7 +69,7 @@ public final class Hosts {
             String hostId, String actor, Duration timeout, String what, Function<ActorRef<R>, M> message) {
         ActorSystem<?> now = system.get();
         long askedNs = System.nanoTime();
-        return whileItLives(now, asked(now, actor(hostId, actor), timeout, message))
+        return failOnTermination(now, asked(now, actor(hostId, actor), timeout, message))
                 .exceptionally(failure -> {
                     if (Causes.of(failure) instanceof ClusterException) {
                         throw new ClusterException(ErrorCode.TIMEOUT, what + ": " + Causes.text(failure));
@@ -101,11 +101,11 @@ public final class Hosts {
                     asker.scheduler());
         } catch (IllegalStateException e) {
             // A terminating actor system has no timers, and its successor has not started yet.
-            return CompletableFuture.failedStage(timed.get() ? e : lostTouch());
+            return CompletableFuture.failedStage(timed.get() ? e : connectionLost());
         }
     }
 
-    private static ClusterException lostTouch() {
+    private static ClusterException connectionLost() {
         return new ClusterException(ErrorCode.TIMEOUT, "this node lost its connection to the cluster");
     }
 
@@ -113,7 +113,7 @@ public final class Hosts {
      * Fails the request when its actor system terminates. No response can arrive after that, and some timeouts are
      * hours long.
      */
-    private <R> CompletionStage<R> whileItLives(ActorSystem<?> asker, CompletionStage<R> answer) {
+    private <R> CompletionStage<R> failOnTermination(ActorSystem<?> asker, CompletionStage<R> answer) {
         CompletableFuture<R> told = new CompletableFuture<>();
         answer.whenComplete((done, failure) -> {
             if (failure == null) {
@@ -125,7 +125,7 @@ public final class Hosts {
         Set<Runnable> fresh = ConcurrentHashMap.newKeySet();
         Set<Runnable> known = open.putIfAbsent(asker, fresh);
         Set<Runnable> all = Objects.requireNonNullElse(known, fresh);
-        Runnable giveUp = () -> told.completeExceptionally(lostTouch());
+        Runnable giveUp = () -> told.completeExceptionally(connectionLost());
         all.add(giveUp);
         var unused = told.whenComplete((done, failure) -> all.remove(giveUp));
         if (known == null) {

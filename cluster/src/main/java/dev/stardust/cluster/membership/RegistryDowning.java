@@ -58,12 +58,12 @@ public final class RegistryDowning extends DowningProvider {
         return Option.apply(Props.create(Downer.class, () -> new Downer(verdicts)));
     }
 
-    private enum Look {
+    private enum Poll {
         NOW
     }
 
     private static final class Downer extends AbstractActorWithTimers {
-        private static final Duration LOOK_EVERY = Duration.ofMillis(500);
+        private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
         private final Cluster cluster = Cluster.get(getContext().getSystem());
         private final HostVerdicts verdicts;
@@ -95,11 +95,11 @@ public final class RegistryDowning extends DowningProvider {
             return receiveBuilder()
                     .match(ClusterEvent.UnreachableMember.class, e -> {
                         unreachable.add(e.member());
-                        look();
+                        downDeadMembers();
                     })
                     .match(ClusterEvent.ReachableMember.class, e -> reachable(e.member()))
                     .match(ClusterEvent.MemberRemoved.class, e -> reachable(e.member()))
-                    .match(Look.class, l -> look())
+                    .match(Poll.class, l -> downDeadMembers())
                     .match(ThisActorSystemQuarantinedEvent.class, e -> quarantined(e.remoteAddress()))
                     .build();
         }
@@ -121,7 +121,7 @@ public final class RegistryDowning extends DowningProvider {
         }
 
         /** Polls for as long as any member is unreachable. */
-        private void look() {
+        private void downDeadMembers() {
             for (Member member : unreachable) {
                 if (verdicts.dead(member.address())) {
                     LOG.info("downing {}: its host's lease has ended", member);
@@ -129,9 +129,9 @@ public final class RegistryDowning extends DowningProvider {
                 }
             }
             if (unreachable.isEmpty()) {
-                getTimers().cancel(Look.NOW);
+                getTimers().cancel(Poll.NOW);
             } else {
-                getTimers().startSingleTimer(Look.NOW, Look.NOW, LOOK_EVERY);
+                getTimers().startSingleTimer(Poll.NOW, Poll.NOW, POLL_INTERVAL);
             }
         }
     }

@@ -50,7 +50,8 @@ public final class LeaseExpirerCore {
      */
     public List<Txn> tick(long nowNs, OptionalLong currentTerm, List<Registry.LeaseView> leases) {
         if (!currentTerm.equals(term) || nowNs - lastTickNs > longestGapNs) {
-            leases.forEach(lease -> seen.computeIfPresent(lease.lease(), (id, before) -> spared(before, lease, nowNs)));
+            leases.forEach(lease ->
+                    seen.computeIfPresent(lease.lease(), (id, before) -> withGracePeriod(before, lease, nowNs)));
             term = currentTerm;
         }
         lastTickNs = nowNs;
@@ -71,7 +72,7 @@ public final class LeaseExpirerCore {
         return ends;
     }
 
-    private static Seen spared(Seen before, Registry.LeaseView lease, long nowNs) {
+    private static Seen withGracePeriod(Seen before, Registry.LeaseView lease, long nowNs) {
         long ttlNs = TimeUnit.MILLISECONDS.toNanos(lease.ttlMs());
         long ageNs = nowNs - before.sinceNs();
         return new Seen(before.renewRevision(), ageNs >= ttlNs ? nowNs : nowNs - Math.min(ageNs, ttlNs / 2));

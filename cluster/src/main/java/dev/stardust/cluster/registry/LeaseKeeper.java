@@ -72,7 +72,7 @@ public final class LeaseKeeper implements AutoCloseable {
     }
 
     private void tick() {
-        tell(() -> run(core.tick(clockNs.getAsLong())));
+        runLogged(() -> run(core.tick(clockNs.getAsLong())));
     }
 
     private void run(List<LeaseKeeperCore.Effect> effects) {
@@ -84,10 +84,10 @@ public final class LeaseKeeper implements AutoCloseable {
                         .thenComposeAsync(heard -> registry.commit(send.txn()), this::onThread)
                         .whenComplete((result, error) -> onThread(() -> answered(send.attempt(), result, error)));
             } else if (effect instanceof LeaseKeeperCore.Effect.Confirmed confirmed) {
-                tell(() -> listener.confirmedUntil(confirmed.untilNs()));
+                runLogged(() -> listener.confirmedUntil(confirmed.untilNs()));
             } else if (effect instanceof LeaseKeeperCore.Effect.Lost) {
                 LOG.warn("the cluster has ended the lease {}", lease);
-                tell(listener::lost);
+                runLogged(listener::lost);
             }
         }
     }
@@ -102,7 +102,7 @@ public final class LeaseKeeper implements AutoCloseable {
     }
 
     /** Catches exceptions, so that one failure does not stop the renewals. */
-    private void tell(Runnable call) {
+    private void runLogged(Runnable call) {
         try {
             call.run();
         } catch (RuntimeException e) {

@@ -45,7 +45,7 @@ final class LocalView {
         }
         state = next;
         onThread(() -> {
-            tell(events);
+            notifyWatches(events);
             reached(next.index());
         });
     }
@@ -98,7 +98,7 @@ final class LocalView {
         }
     }
 
-    private void tell(List<WatchEvent> events) {
+    private void notifyWatches(List<WatchEvent> events) {
         if (events.isEmpty()) {
             return;
         }

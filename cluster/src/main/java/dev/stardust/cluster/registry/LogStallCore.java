@@ -39,7 +39,7 @@ final class LogStallCore {
 
     /** Call a few times a second. {@code leading} is empty while this peer is not the leader. */
     Optional<Effect> tick(long nowNs, Optional<Log> leading) {
-        Log log = leading.filter(LogStallCore::othersDoWithoutIt).orElse(null);
+        Log log = leading.filter(LogStallCore::isMajorityAhead).orElse(null);
         if (log == null || behind == null || log.term() != behind.term() || log.synced() != behind.synced()) {
             behind = log;
             dueNs = nowNs + patienceNs;
@@ -60,7 +60,7 @@ final class LogStallCore {
     }
 
     /** Whether a majority is ahead without this leader. Otherwise another leader would do no better. */
-    private static boolean othersDoWithoutIt(Log log) {
+    private static boolean isMajorityAhead(Log log) {
         long ahead = log.others().values().stream()
                 .filter(synced -> synced > log.synced())
                 .count();

@@ -24,12 +24,12 @@ final class LogStallWatch {
 
     private static final Logger LOG = LoggerFactory.getLogger(LogStallWatch.class);
 
-    private final RaftHost host;
+    private final RaftServerSupervisor host;
     private final long electionMs;
     private final LogStallCore core;
     private final ClientId clientId = ClientId.randomId();
 
-    LogStallWatch(RaftHost host, long electionMs) {
+    LogStallWatch(RaftServerSupervisor host, long electionMs) {
         this.host = host;
         this.electionMs = electionMs;
         // As long as the followers would wait for a silent leader.

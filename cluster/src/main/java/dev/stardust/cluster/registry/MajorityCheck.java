@@ -12,16 +12,16 @@ final class MajorityCheck {
     private static final long READ_MS = 200;
 
     /** Long enough for a lost first packet to be retransmitted. */
-    private static final long KNOCK_MS = 1_800;
+    private static final long PROBE_TIMEOUT_MS = 1_800;
 
     /** A burst of requests shares one result. */
-    private static final long GOOD_FOR_NS = TimeUnit.MILLISECONDS.toNanos(200);
+    private static final long CACHE_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
-    private final RaftHost host;
-    private final RaftCaller caller;
+    private final RaftServerSupervisor host;
+    private final LeaderClient caller;
     private volatile long reachedUntilNs = System.nanoTime();
 
-    MajorityCheck(RaftHost host, RaftCaller caller) {
+    MajorityCheck(RaftServerSupervisor host, LeaderClient caller) {
         this.host = host;
         this.caller = caller;
     }
@@ -44,21 +44,22 @@ final class MajorityCheck {
         int needed = voters.size() / 2 + 1 - (voters.size() - others.size());
         // A leader that has committed nothing new serves its own reads without contacting the others.
         boolean leads = host.leader().equals(Optional.of(host.selfId()));
-        boolean reached = leads ? Knock.isAnswered(others, needed, KNOCK_MS) : readsOrKnocks(others, needed);
+        boolean reached =
+                leads ? ReachabilityProbe.isAnswered(others, needed, PROBE_TIMEOUT_MS) : readOrProbe(others, needed);
         if (reached) {
-            reachedUntilNs = System.nanoTime() + GOOD_FOR_NS;
+            reachedUntilNs = System.nanoTime() + CACHE_NS;
         }
         return reached;
     }
 
-    private boolean readsOrKnocks(List<String> others, int needed) {
+    private boolean readOrProbe(List<String> others, int needed) {
         // Use the full attempt timeout, because a timed-out attempt drops the connection that other calls share.
-        CompletableFuture<Boolean> read = caller.read(RaftProperty.ATTEMPT_MS, "checking for a majority")
+        CompletableFuture<Boolean> read = caller.read(RatisConfig.ATTEMPT_MS, "checking for a majority")
                 .handle((answer, failure) -> failure == null);
         return read.copy()
                         .completeOnTimeout(false, READ_MS, TimeUnit.MILLISECONDS)
                         .join()
-                || Knock.isAnswered(others, needed, KNOCK_MS)
+                || ReachabilityProbe.isAnswered(others, needed, PROBE_TIMEOUT_MS)
                 || read.getNow(false);
     }
 }

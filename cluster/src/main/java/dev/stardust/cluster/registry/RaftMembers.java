@@ -104,10 +104,10 @@ final class RaftMembers {
         }
     }
 
-    private final RaftHost host;
-    private final RaftCaller caller;
+    private final RaftServerSupervisor host;
+    private final LeaderClient caller;
 
-    RaftMembers(RaftHost host, RaftCaller caller) {
+    RaftMembers(RaftServerSupervisor host, LeaderClient caller) {
         this.host = host;
         this.caller = caller;
     }

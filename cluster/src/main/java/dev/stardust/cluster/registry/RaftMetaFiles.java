@@ -35,15 +35,15 @@ final class RaftMetaFiles {
     }
 
     /** Updates the backups. Call every second. */
-    void keep() {
+    void backUp() {
         for (Path file : List.of(vote, members)) {
             Path next = Path.of(file + ".next");
             try {
-                if (Files.exists(file) && !(Files.exists(kept(file)) && Files.isSameFile(file, kept(file)))) {
+                if (Files.exists(file) && !(Files.exists(backupOf(file)) && Files.isSameFile(file, backupOf(file)))) {
                     Files.deleteIfExists(next);
                     // Check the size through the new link, because Ratis may replace the original at any time.
                     if (Files.size(Files.createLink(next, file)) > 0) {
-                        DurableFiles.publish(next, kept(file));
+                        DurableFiles.publish(next, backupOf(file));
                     }
                 }
             } catch (IOException | UnsupportedOperationException e) {
@@ -53,13 +53,13 @@ final class RaftMetaFiles {
     }
 
     /** Restores emptied files before the server starts. Membership changes after the backup are in the log. */
-    void mend() throws IOException {
+    void repair() throws IOException {
         if (isEmptied(members)) {
-            DurableFiles.replace(members, Files.readAllBytes(kept(members)));
+            DurableFiles.replace(members, Files.readAllBytes(backupOf(members)));
         }
         if (isEmptied(vote)) {
             Properties before = new Properties();
-            before.load(new StringReader(Files.readString(kept(vote))));
+            before.load(new StringReader(Files.readString(backupOf(vote))));
             long term = Long.parseLong(before.getProperty(TERM)) + TERMS_SKIPPED;
             DurableFiles.replace(vote, (TERM + "=" + term + "\nvotedFor=\n").getBytes(StandardCharsets.UTF_8));
             LOG.warn("{} was empty, probably because the disk was full: this peer continues in term {}", vote, term);
@@ -67,10 +67,10 @@ final class RaftMetaFiles {
     }
 
     private static boolean isEmptied(Path file) throws IOException {
-        return Files.exists(kept(file)) && Files.exists(file) && Files.size(file) == 0;
+        return Files.exists(backupOf(file)) && Files.exists(file) && Files.size(file) == 0;
     }
 
-    private static Path kept(Path file) {
+    private static Path backupOf(Path file) {
         return Path.of(file + ".kept");
     }
 }

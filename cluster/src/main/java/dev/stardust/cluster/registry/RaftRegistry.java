@@ -47,8 +47,8 @@ public final class RaftRegistry implements Registry, AutoCloseable {
     private final LocalView view = new LocalView();
     private final ScheduledThreadPoolExecutor thread;
     private final ScheduledThreadPoolExecutor guard;
-    private final RaftHost host;
-    private final RaftCaller caller;
+    private final RaftServerSupervisor host;
+    private final LeaderClient caller;
     private final RaftMembers members;
     private final MajorityCheck majority;
 
@@ -57,19 +57,19 @@ public final class RaftRegistry implements Registry, AutoCloseable {
         thread = scheduler("registry-client");
         guard = scheduler("registry-guard");
         try {
-            host = new RaftHost(settings, view, credentials);
+            host = new RaftServerSupervisor(settings, view, credentials);
         } catch (IOException | RuntimeException e) {
             thread.shutdownNow();
             guard.shutdownNow();
             view.close();
             throw e;
         }
-        caller = new RaftCaller(host, thread);
+        caller = new LeaderClient(host, thread);
         members = new RaftMembers(host, caller);
         majority = new MajorityCheck(host, caller);
         var unused = guard.scheduleWithFixedDelay(
                 () -> {
-                    host.keepMetaFiles();
+                    host.backUpMetaFiles();
                     host.restartIfClosed(System.nanoTime());
                     host.standOnlyAsVoter();
                 },
@@ -189,7 +189,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
      * again, and the stage fails.
      */
     public CompletionStage<Role> addPeer(String peerId, String address, BooleanSupplier cancelled) {
-        RaftPeer peer = RaftHost.toRaft(new RaftSettings.Peer(peerId, address));
+        RaftPeer peer = RaftServerSupervisor.toRaft(new RaftSettings.Peer(peerId, address));
         // Ratis notices that a new peer has caught up only when it sends an entry. After a failed attempt the peer may
         // already have all entries.
         Future<?> entries = thread.scheduleWithFixedDelay(
@@ -291,7 +291,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
         try {
             host.close();
             // A restart in progress on the guard thread closes the server that it started.
-            if (!guard.awaitTermination(RaftHost.LONGEST_CLOSE_MS, TimeUnit.MILLISECONDS)) {
+            if (!guard.awaitTermination(RaftServerSupervisor.LONGEST_CLOSE_MS, TimeUnit.MILLISECONDS)) {
                 LOG.warn("the cluster state server of {} is still restarting", settings.peerId());
             }
         } catch (IOException e) {
@@ -314,7 +314,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
     }
 
     /** Returns the server wrapper, for fault-injection tests. */
-    RaftHost host() {
+    RaftServerSupervisor host() {
         return host;
     }
 }

@@ -129,7 +129,7 @@ final class RegistryStateMachine extends BaseStateMachine {
     @Override
     public long takeSnapshot() throws IOException {
         TermIndex last = getLastAppliedTermIndex();
-        return last.getIndex() < 0 ? RaftLog.INVALID_LOG_INDEX : snapshots.writeOrTell(state, last);
+        return last.getIndex() < 0 ? RaftLog.INVALID_LOG_INDEX : snapshots.startOrPoll(state, last);
     }
 
     @Override

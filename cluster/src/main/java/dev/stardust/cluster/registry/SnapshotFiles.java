@@ -42,7 +42,7 @@ final class SnapshotFiles {
      * Starts a snapshot if none is being written. Returns the index of a snapshot completed since the last call, or
      * {@link RaftLog#INVALID_LOG_INDEX}.
      */
-    long writeOrTell(RegistryState state, TermIndex upTo) throws IOException {
+    long startOrPoll(RegistryState state, TermIndex upTo) throws IOException {
         if (writing == null) {
             writing = thread.submit(() -> write(state, upTo));
             return RaftLog.INVALID_LOG_INDEX;

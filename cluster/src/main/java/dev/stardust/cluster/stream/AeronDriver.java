@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs the Aeron media driver, which moves bulk data over UDP, inside the node process. It uses one main thread and a
- * helper. When idle, the main thread sleeps for up to 2 ms at a time, and longer after a while ({@link RestingIdle}).
+ * helper. When idle, the main thread sleeps for up to 2 ms at a time, and longer after a while ({@link DriverIdleStrategy}).
  *
  * <p>Its files are sparse ({@link StreamTransport#reserving}) and are in the node's data directory, because {@code
  * /dev/shm} is small in containers. The driver's directory is emptied at start and deleted on close; the caller holds
@@ -34,9 +34,9 @@ public final class AeronDriver implements AutoCloseable {
 
     private final MediaDriver driver;
     private final Path folder;
-    private final RestingIdle idle;
+    private final DriverIdleStrategy idle;
 
-    private AeronDriver(MediaDriver driver, Path folder, RestingIdle idle) {
+    private AeronDriver(MediaDriver driver, Path folder, DriverIdleStrategy idle) {
         this.idle = idle;
         this.driver = driver;
         this.folder = folder;
@@ -61,8 +61,8 @@ public final class AeronDriver implements AutoCloseable {
         try {
             Files.createDirectories(folder.toAbsolutePath().getParent());
             int receiveBytes = receiveBufferBytes();
-            HelperIdle helper = new HelperIdle();
-            RestingIdle idle = new RestingIdle(2, helper::wake);
+            HelperIdleStrategy helper = new HelperIdleStrategy();
+            DriverIdleStrategy idle = new DriverIdleStrategy(2, helper::wake);
             MediaDriver driver = MediaDriver.launch(new MediaDriver.Context()
                     .aeronDirectoryName(folder.toAbsolutePath().toString())
                     .dirDeleteOnStart(true)
@@ -77,7 +77,7 @@ public final class AeronDriver implements AutoCloseable {
                     .sendChannelEndpointSupplier(
                             (channel, status, context) -> new BatchingSender(channel, status, context, options))
                     .receiveChannelEndpointSupplier((channel, dispatcher, status, context) ->
-                            new JoiningReceiver(channel, dispatcher, status, context, options))
+                            new CoalescingReceiver(channel, dispatcher, status, context, options))
                     .socketRcvbufLength(receiveBytes)
                     .socketSndbufLength(sendBufferBytes())
                     .initialWindowLength(Math.min(receiveBytes / 2, TERM_BYTES / 2))

@@ -33,14 +33,14 @@ final class BatchingSender extends SendChannelEndpoint {
         super(channel, status, context);
         this.options = options;
         datagramBytes = context.mtuLength();
-        batchBytes = datagramBytes * Math.min(UdpOffload.MOST_DATAGRAMS, StreamSession.MAX_MTU_BYTES / datagramBytes);
+        batchBytes = datagramBytes * Math.min(UdpOffload.MAX_SEGMENTS, StreamSession.MAX_MTU_BYTES / datagramBytes);
     }
 
     @Override
     public void openDatagramChannel(AtomicCounter status) {
         super.openDatagramChannel(status);
         offload = new UdpOffload(options, sendDatagramChannel);
-        cuts = offload.cutAt(datagramBytes);
+        cuts = offload.segmentAt(datagramBytes);
     }
 
     /**
@@ -67,7 +67,7 @@ final class BatchingSender extends SendChannelEndpoint {
         int from = frames.position();
         int to = frames.limit();
         if (to - from <= datagramBytes) {
-            tellDatagramSize(frames);
+            fixSetupMtu(frames);
             return sendOne(frames);
         }
         int at = from;
@@ -82,7 +82,7 @@ final class BatchingSender extends SendChannelEndpoint {
     }
 
     /** Puts the real datagram size in a setup frame, because a receiver refuses a size larger than its buffers. */
-    private void tellDatagramSize(ByteBuffer frame) {
+    private void fixSetupMtu(ByteBuffer frame) {
         if (frame.remaining() == SetupFlyweight.HEADER_LENGTH) {
             setup.wrap(frame, frame.position(), SetupFlyweight.HEADER_LENGTH);
             if (setup.headerType() == HeaderFlyweight.HDR_TYPE_SETUP && setup.mtuLength() == batchBytes) {
@@ -94,7 +94,7 @@ final class BatchingSender extends SendChannelEndpoint {
     private int sendSome(ByteBuffer frames, int at, int to) {
         int one = Datagrams.end(frames, at, to, datagramBytes);
         int end = cuts ? Datagrams.batchEnd(frames, at, to, datagramBytes) : one;
-        if (end == one || !offload.cutAt(datagramBytes)) {
+        if (end == one || !offload.segmentAt(datagramBytes)) {
             return sendOne(frames.limit(one).position(at));
         }
         try {
@@ -110,7 +110,7 @@ final class BatchingSender extends SendChannelEndpoint {
 
     /** Turns segmentation off first. A kernel that cannot segment refuses even a short datagram while it is on. */
     private int sendOne(ByteBuffer datagram) {
-        offload.cutAt(0);
+        offload.segmentAt(0);
         return super.send(datagram);
     }
 

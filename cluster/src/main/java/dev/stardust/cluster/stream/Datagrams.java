@@ -36,7 +36,7 @@ final class Datagrams {
      */
     static int batchEnd(ByteBuffer frames, int from, int to, int bytes) {
         int end = end(frames, from, to, bytes);
-        for (int count = 1; end < to && end - from == count * bytes && count < UdpOffload.MOST_DATAGRAMS; count++) {
+        for (int count = 1; end < to && end - from == count * bytes && count < UdpOffload.MAX_SEGMENTS; count++) {
             int next = end(frames, end, to, bytes);
             if (next - end > bytes) {
                 break;

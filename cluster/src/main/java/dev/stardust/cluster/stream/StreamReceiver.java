@@ -24,7 +24,7 @@ public final class StreamReceiver implements AutoCloseable {
     private final ControlledFragmentAssembler assembler = new ControlledFragmentAssembler(this::onMessage);
 
     private Subscription subscription;
-    private final SealedPayload sealed;
+    private final PayloadCipher sealed;
     private FrameHandler handler;
     private long nextSequence;
     private RuntimeException failure;
@@ -35,7 +35,7 @@ public final class StreamReceiver implements AutoCloseable {
 
     StreamReceiver(StreamSession session) {
         this.session = session;
-        sealed = SealedPayload.of(session);
+        sealed = PayloadCipher.of(session);
     }
 
     /** Called once, before anything else. */

@@ -29,7 +29,7 @@ public final class StreamSender implements AutoCloseable {
     private final IdleStrategy idle = StreamIdle.napping(1);
 
     private UnsafeBuffer large;
-    private final SealedPayload sealed;
+    private final PayloadCipher sealed;
     private final int extraBytes;
     private long sequence;
     private boolean connectedOnce;
@@ -38,7 +38,7 @@ public final class StreamSender implements AutoCloseable {
     StreamSender(StreamSession session, ExclusivePublication publication) {
         this.session = session;
         this.publication = publication;
-        sealed = SealedPayload.of(session);
+        sealed = PayloadCipher.of(session);
         extraBytes = sealed == null ? 0 : FrameSeal.EXTRA_BYTES;
     }
 

@@ -12,7 +12,7 @@ import org.slf4j.LoggerFactory;
 final class UdpOffload {
 
     /** The kernel's limit on segments per call. */
-    static final int MOST_DATAGRAMS = 64;
+    static final int MAX_SEGMENTS = 64;
 
     private static final Logger LOG = LoggerFactory.getLogger(UdpOffload.class);
     private static final int SOL_UDP = 17;
@@ -39,7 +39,7 @@ final class UdpOffload {
     }
 
     /** Sets the segment size for later writes, and returns whether it is in effect. 0 turns segmentation off. */
-    boolean cutAt(int bytes) {
+    boolean segmentAt(int bytes) {
         if (bytes != cutAt && fd >= 0 && options.set(fd, SOL_UDP, UDP_SEGMENT, bytes)) {
             cutAt = bytes;
         }
@@ -47,7 +47,7 @@ final class UdpOffload {
     }
 
     /** Lets one read return several datagrams from one sender, and returns whether that is in effect. */
-    boolean join() {
+    boolean enableCoalescing() {
         return fd >= 0 && options.set(fd, SOL_UDP, UDP_GRO, 1);
     }
 }

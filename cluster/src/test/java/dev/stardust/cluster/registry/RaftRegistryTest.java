@@ -176,7 +176,7 @@ class RaftRegistryTest {
         Object server = listener.host().server();
         peers.stop(peers.leader());
         get(listener.commit(TestPeers.put("after", "one")));
-        until("it will not stand", listener.host()::standsAside);
+        until("it will not stand", listener.host()::areElectionsPaused);
         peers.stop(peers.leader());
         until(
                 "its time to stand has come",
@@ -199,7 +199,7 @@ class RaftRegistryTest {
         get(leader.current());
         get(leader.heard());
         peers.stop(leading.equals("n1") ? "n2" : "n1");
-        until("a heartbeat is overdue", () -> !leader.host().hasJustHeard());
+        until("a heartbeat is overdue", () -> !leader.host().hasRecentContact());
         CompletableFuture<?> heard = leader.heard().toCompletableFuture();
         until("it has stepped down", () -> leader.leaderTerm().isEmpty());
         assertFalse(heard.isDone());
@@ -442,13 +442,13 @@ class RaftRegistryTest {
         RaftRegistry two = peers.start(peers.joining("n2").existing());
         RaftServer.Division division = two.host().division().orElseThrow();
         assertTrue(division.getInfo().isListener());
-        until("no election timer can block the promotion", () -> RaftHost.electionTimers(division)
+        until("no election timer can block the promotion", () -> RaftServerSupervisor.electionTimers(division)
                 .isEmpty());
 
         get(one.removePeer("nobody", List.of("n2")));
         until(
                 "n2 has an election timer",
-                () -> RaftHost.electionTimers(division).size() == 1);
+                () -> RaftServerSupervisor.electionTimers(division).size() == 1);
         get(one.removePeer("n1"));
         until("n2 leads", () -> two.leaderTerm().isPresent());
         assertEquals(List.of("before"), values(get(two.current()).under("k")));
@@ -521,7 +521,7 @@ class RaftRegistryTest {
     }
 
     private RaftPeer raftPeer(String id) throws IOException {
-        return RaftHost.toRaft(new RaftSettings.Peer(id, peers.address(id)));
+        return RaftServerSupervisor.toRaft(new RaftSettings.Peer(id, peers.address(id)));
     }
 
     private long logStart(String id) {
@@ -595,7 +595,8 @@ class RaftRegistryTest {
         RaftRegistry one = peers.start(peers.first("n1"));
         get(one.commit(TestPeers.put("k", "1")));
         RaftGroup group = RaftGroup.valueOf(
-                RaftGroupId.valueOf(peers.group), RaftHost.toRaft(new RaftSettings.Peer("n1", peers.address("n1"))));
+                RaftGroupId.valueOf(peers.group),
+                RaftServerSupervisor.toRaft(new RaftSettings.Peer("n1", peers.address("n1"))));
         try (RaftClient client = RaftClient.newBuilder()
                 .setProperties(new RaftProperties())
                 .setRaftGroup(group)

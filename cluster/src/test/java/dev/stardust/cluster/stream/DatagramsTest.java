@@ -95,7 +95,7 @@ class DatagramsTest {
                 int.class,
                 NetworkPublication.class.getDeclaredField("mtuLength").getType());
         try (DatagramChannel channel = DatagramChannel.open()) {
-            assertTrue(new UdpOffload((fd, level, name, value) -> fd > 2, channel).join());
+            assertTrue(new UdpOffload((fd, level, name, value) -> fd > 2, channel).enableCoalescing());
         }
     }
 }

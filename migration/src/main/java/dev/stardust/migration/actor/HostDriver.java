@@ -21,7 +21,7 @@ import org.apache.pekko.actor.typed.ActorRef;
  * HostActor} and the VM's files record which host owns the VM.
  */
 public final class HostDriver implements WorkerDriver {
-    private final HostCopies copies;
+    private final LocalVms copies;
     private final SourceDriver source;
     private final TargetDriver target;
 
@@ -34,7 +34,7 @@ public final class HostDriver implements WorkerDriver {
      */
     public HostDriver(
             String self, Path data, String endpoint, VmHost vmHost, Workers workers, ActorRef<HostActor.Command> host) {
-        copies = new HostCopies(self, data, endpoint, vmHost, workers, host);
+        copies = new LocalVms(self, data, endpoint, vmHost, workers, host);
         source = new SourceDriver(copies);
         target = new TargetDriver(copies);
     }
@@ -62,13 +62,13 @@ public final class HostDriver implements WorkerDriver {
 
     /** Sets a callback that runs before a worker opens a stream. Call before use. */
     public HostDriver announcing(Runnable stream) {
-        copies.streamComes = stream;
+        copies.beforeStream = stream;
         return this;
     }
 
     /** Sets whether the page stream is encrypted. Call before use. */
     public HostDriver sealing(boolean on) {
-        copies.seals = on;
+        copies.encrypts = on;
         return this;
     }
 

@@ -58,10 +58,10 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     /** The actor's name. */
     public static final String NAME = "migrations";
 
-    private static final Duration LOOK_EVERY = Duration.ofSeconds(3);
+    private static final Duration RECOVERY_SCAN_INTERVAL = Duration.ofSeconds(3);
     private static final Duration PIECE_WITHIN = Duration.ofSeconds(5);
-    private static final Duration GLANCE_EVERY = Duration.ofSeconds(1);
-    private static final String GLANCE_TIMER = "glance";
+    private static final Duration PROGRESS_POLL_INTERVAL = Duration.ofSeconds(1);
+    private static final String PROGRESS_TIMER = "glance";
 
     /** A message to this actor. */
     public interface Command {}
@@ -110,12 +110,12 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     /** The VM spec to send to the target is ready. */
     private record Offered(Migrate order, String spec, Throwable failure) implements Command {}
 
-    private record Look() implements Command {}
+    private record RecoveryScan() implements Command {}
 
     /** A timer tick to poll a worker for the progress of the current round. */
-    private record Glance(Attempt attempt) implements Command {}
+    private record PollProgress(Attempt attempt) implements Command {}
 
-    private record RoundGoes(String attempt, RoundSoFar round) implements Command {}
+    private record RoundProgress(String attempt, RoundSoFar round) implements Command {}
 
     private record Found(String vm, MachineReport report) implements Command {}
 
@@ -152,7 +152,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     private final Supplier<Set<String>> localVms;
     private final MigrationLimits limits;
     private final Map<String, Run> runs = new HashMap<>();
-    private final ProgressBook book = new ProgressBook();
+    private final ProgressTracker progress = new ProgressTracker();
 
     private Migrations(
             ActorContext<Command> context,
@@ -174,7 +174,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         this.peers = peers;
         this.localVms = localVms;
         this.limits = limits;
-        timers.startTimerWithFixedDelay(new Look(), LOOK_EVERY);
+        timers.startTimerWithFixedDelay(new RecoveryScan(), RECOVERY_SCAN_INTERVAL);
     }
 
     /**
@@ -204,20 +204,20 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
                 .onMessage(Cancel.class, this::onCancel)
                 .onMessage(GetProgress.class, this::onGetProgress)
                 .onMessage(GetIndex.class, this::onGetIndex)
-                .onMessage(Glance.class, this::onGlance)
-                .onMessage(RoundGoes.class, this::onRoundGoes)
+                .onMessage(PollProgress.class, this::onPollProgress)
+                .onMessage(RoundProgress.class, this::onRoundProgress)
                 .onMessage(PeerWire.class, this::onPeerWire)
                 .onMessage(GuestPaused.class, this::onGuestPaused)
                 .onMessage(MachineLost.class, this::onMachineLost)
                 .onMessage(CoreEvent.class, m -> feed(m.run(), m.event()))
-                .onMessage(Look.class, m -> onLook())
+                .onMessage(RecoveryScan.class, m -> onRecoveryScan())
                 .onMessage(Found.class, this::onFound)
                 .build();
     }
 
     private Behavior<Command> onMigrate(Migrate m) {
         if (runs.containsKey(m.attempt().vm())) {
-            m.replyTo().tell(underWay(m.attempt().vm()));
+            m.replyTo().tell(alreadyMigrating(m.attempt().vm()));
             return this;
         }
         worker.offered(m.attempt().vm(), m.spec())
@@ -233,16 +233,16 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             return this;
         }
         if (runs.containsKey(attempt.vm())) {
-            m.order().replyTo().tell(underWay(attempt.vm()));
+            m.order().replyTo().tell(alreadyMigrating(attempt.vm()));
             return this;
         }
-        book.open(attempt.id());
+        progress.open(attempt.id());
         m.order().replyTo().tell(new Answer(null, ""));
         Terms terms = m.order().terms();
         begin(MigrationSourceCore.start(attempt, m.spec(), terms.over(limits)), attempt.vm(), attempt.id(), true);
         Run run = runs.get(attempt.vm());
         run.mibPerSecond = terms.mibPerSecond();
-        timers.startTimerWithFixedDelay(run.timer(GLANCE_TIMER), new Glance(attempt), GLANCE_EVERY);
+        timers.startTimerWithFixedDelay(run.timer(PROGRESS_TIMER), new PollProgress(attempt), PROGRESS_POLL_INTERVAL);
         return this;
     }
 
@@ -256,24 +256,24 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         return feed(run, new Event.Cancel("the migration was cancelled"));
     }
 
-    private static Answer underWay(String vm) {
+    private static Answer alreadyMigrating(String vm) {
         return new Answer(
                 ErrorCode.CONFLICT, "VM " + vm + " is already being migrated: wait for that migration to finish");
     }
 
     private Behavior<Command> onGetProgress(GetProgress m) {
-        m.replyTo().tell(book.read(m.attempt()));
+        m.replyTo().tell(progress.read(m.attempt()));
         return this;
     }
 
-    private Behavior<Command> onGlance(Glance m) {
+    private Behavior<Command> onPollProgress(PollProgress m) {
         worker.soFar(m.attempt())
-                .thenAccept(round -> me.tell(new RoundGoes(m.attempt().id(), round)));
+                .thenAccept(round -> me.tell(new RoundProgress(m.attempt().id(), round)));
         return this;
     }
 
-    private Behavior<Command> onRoundGoes(RoundGoes m) {
-        book.goes(m.attempt(), m.round());
+    private Behavior<Command> onRoundProgress(RoundProgress m) {
+        progress.roundProgress(m.attempt(), m.round());
         return this;
     }
 
@@ -291,8 +291,8 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         Run run = runs.get(attempt.vm());
         switch (MigrationRouting.route(self, message, run != null)) {
             case TO_CORE -> {
-                if (run.source && tellsOfRunning(message)) {
-                    book.runsAgain(run.attempt);
+                if (run.source && reportsRunning(message)) {
+                    progress.resumed(run.attempt);
                 }
                 feed(run, new Event.Peer(message));
             }
@@ -305,7 +305,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         return this;
     }
 
-    private static boolean tellsOfRunning(PeerMessage message) {
+    private static boolean reportsRunning(PeerMessage message) {
         return message instanceof PeerMessage.Running
                 || (message instanceof PeerMessage.Beat beat && beat.phase() == MigrationPhase.RESUMING);
     }
@@ -313,7 +313,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     private Behavior<Command> onGuestPaused(GuestPaused m) {
         Run run = runs.get(m.vm());
         if (run != null) {
-            book.paused(run.attempt);
+            progress.paused(run.attempt);
             feed(run, new Event.GuestPaused());
         }
         return this;
@@ -328,8 +328,8 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
      * Level-triggered recovery: this periodic scan eventually finds every migration that a crashed node left
      * unfinished.
      */
-    private Behavior<Command> onLook() {
-        runs.values().forEach(this::lookAtTarget);
+    private Behavior<Command> onRecoveryScan() {
+        runs.values().forEach(this::checkTargetAlive);
         Set<String> vms = new HashSet<>(localVms.get());
         for (Entry entry : registry.now().under("migrations/")) {
             String vm = entry.key().substring("migrations/".length());
@@ -352,7 +352,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         return this;
     }
 
-    private void lookAtTarget(Run run) {
+    private void checkTargetAlive(Run run) {
         if (run.source && run.core.phase() == MigrationPhase.COMMITTING) {
             registry.current().thenAccept(state -> {
                 if (!Picture.of(state).mayRunAhead(run.vm)) {
@@ -400,7 +400,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         if (event instanceof Event.WorkerDone done
                 && done.command() instanceof WorkerCommand.PauseAndFinal
                 && done.result() instanceof WorkerResult.Round last) {
-            book.round(run.attempt, last.stats(), true);
+            progress.round(run.attempt, last.stats(), true);
         }
         if (runs.get(run.vm) == run) {
             for (Effect effect : run.core.on(event)) {
@@ -434,8 +434,8 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         } else if (effect instanceof Effect.Report e) {
             report(run, e);
         } else if (effect instanceof Effect.RoundReport e) {
-            book.round(run.attempt, e.stats(), false);
-            book.decided(run.attempt, e.decision());
+            progress.round(run.attempt, e.stats(), false);
+            progress.decided(run.attempt, e.decision());
         } else if (effect instanceof Effect.Finished e) {
             finish(run, e);
         }
@@ -475,7 +475,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             later(run, new Event.WorkerDone(command, result));
         });
         if (command instanceof WorkerCommand.DiscardSource) {
-            book.runsAgain(run.attempt);
+            progress.resumed(run.attempt);
         }
     }
 
@@ -495,9 +495,9 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     private void report(Run run, Effect.Report report) {
         getContext().getLog().info("VM {}: migration {} {}", run.vm, report.phase(), report.detail());
         if (run.source) {
-            book.phase(run.attempt, report);
+            progress.phase(run.attempt, report);
             if (report.phase() == MigrationPhase.DISCARDING) {
-                book.runsAgain(run.attempt);
+                progress.resumed(run.attempt);
             }
         }
     }
@@ -505,7 +505,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     private void finish(Run run, Effect.Finished finished) {
         getContext().getLog().info("VM {}: migration finished: {} {}", run.vm, finished.outcome(), finished.reason());
         if (run.source) {
-            book.ended(run.attempt, finished);
+            progress.ended(run.attempt, finished);
         }
         runs.remove(run.vm);
         run.timers.forEach(timers::cancel);

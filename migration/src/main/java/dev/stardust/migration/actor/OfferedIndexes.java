@@ -34,11 +34,11 @@ final class OfferedIndexes {
 
     private static final Logger LOG = LoggerFactory.getLogger(OfferedIndexes.class);
 
-    private static final int MOST = 128;
+    private static final int MAX_INDEXES = 128;
     private static final long MOST_BYTES = 128 << 20;
 
     /** Ordered oldest first. */
-    private final Map<String, Made> byVm = new LinkedHashMap<>();
+    private final Map<String, CachedIndex> byVm = new LinkedHashMap<>();
 
     /**
      * The description of an index that is sent to the source.
@@ -48,7 +48,7 @@ final class OfferedIndexes {
      */
     record Index(String id, long bytes, String key) {}
 
-    private record Made(Index index, List<Version> of, FileChannel content) {}
+    private record CachedIndex(Index index, List<Version> of, FileChannel content) {}
 
     private record Version(Object file, long bytes, FileTime changed) {}
 
@@ -56,7 +56,7 @@ final class OfferedIndexes {
     Index of(String vm, List<Path> files) throws IOException {
         List<Version> versions = versions(files);
         synchronized (this) {
-            Made before = byVm.get(vm);
+            CachedIndex before = byVm.get(vm);
             if (before != null && before.of().equals(versions)) {
                 return before.index();
             }
@@ -69,7 +69,7 @@ final class OfferedIndexes {
                 throw new IOException("the cached memory of VM " + vm + " changed while it was being indexed");
             }
             Index index = new Index(UUID.randomUUID().toString(), Files.size(file), hasher.key());
-            return enter(vm, new Made(index, versions, FileChannel.open(file)));
+            return enter(vm, new CachedIndex(index, versions, FileChannel.open(file)));
         } finally {
             Files.deleteIfExists(file);
         }
@@ -85,15 +85,15 @@ final class OfferedIndexes {
     }
 
     /** Adds an index. If two were built concurrently, the first is kept, because a source may already know its id. */
-    private synchronized Index enter(String vm, Made made) {
-        Made before = byVm.get(vm);
+    private synchronized Index enter(String vm, CachedIndex made) {
+        CachedIndex before = byVm.get(vm);
         if (before != null && before.of().equals(made.of())) {
             CloseHelper.quietClose(made.content());
             return before.index();
         }
         remove(vm, before);
         byVm.put(vm, made);
-        while (byVm.size() > MOST
+        while (byVm.size() > MAX_INDEXES
                 || byVm.values().stream()
                                 .mapToLong(kept -> kept.index().bytes())
                                 .sum()
@@ -106,13 +106,13 @@ final class OfferedIndexes {
         return made.index();
     }
 
-    private synchronized void remove(String vm, Made made) {
+    private synchronized void remove(String vm, CachedIndex made) {
         if (made != null && byVm.remove(vm, made)) {
             CloseHelper.quietClose(made.content());
         }
     }
 
-    private synchronized Optional<Made> find(String id) {
+    private synchronized Optional<CachedIndex> find(String id) {
         return byVm.values().stream()
                 .filter(made -> made.index().id().equals(id))
                 .findFirst();
@@ -120,7 +120,7 @@ final class OfferedIndexes {
 
     /** Returns a piece of an index; empty past the end, or if the index was evicted. Blocks. */
     byte[] piece(String id, long offset) {
-        Made made = find(id).orElse(null);
+        CachedIndex made = find(id).orElse(null);
         if (made == null || offset < 0 || offset > made.index().bytes()) {
             return new byte[0];
         }

@@ -43,7 +43,7 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
     private static final Duration QUICK = Duration.ofSeconds(15);
 
     /** Beyond this time, sending the pages is probably faster than waiting. */
-    private static final long PATIENCE_S = 10;
+    private static final long TIMEOUT_S = 10;
 
     /**
      * Extra fields in a session's JSON: an {@link Index}, and the {@code inPlace} flag of {@link MigrationOps.Known}.
@@ -71,8 +71,8 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
         Path folder = left.desk(vm);
         return left.borrowFor(vm)
                 .toCompletableFuture()
-                .completeOnTimeout(null, PATIENCE_S, TimeUnit.SECONDS)
-                .thenCompose(borrowed -> patiently(vm.name(), folder, NONE, () -> offer(vm, folder, indexes)));
+                .completeOnTimeout(null, TIMEOUT_S, TimeUnit.SECONDS)
+                .thenCompose(borrowed -> withTimeout(vm.name(), folder, NONE, () -> offer(vm, folder, indexes)));
     }
 
     /** Target: opens a stream that may refer to pages of these files, and returns its session with the index added. */
@@ -82,7 +82,7 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
             return open.apply(List.of(), false);
         }
         Path folder = folder(machine);
-        return patiently(machine.name(), folder, List.<String>of(), () -> moved(offer, folder))
+        return withTimeout(machine.name(), folder, List.<String>of(), () -> moved(offer, folder))
                 .thenCompose(files -> open.apply(files, offer.inPlace())
                         .thenApply(session -> files.isEmpty()
                                 ? session
@@ -152,7 +152,7 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
             return started;
         }
         Path folder = folder(machine);
-        return patiently(
+        return withTimeout(
                         machine.name(),
                         folder,
                         null,
@@ -160,7 +160,7 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
                 .thenCompose(known -> started.thenCompose(done -> known == null
                         ? CompletableFuture.completedStage(null)
                         : machine.request(MigrationOps.SEND_KNOWN, known, QUICK).exceptionally(ofOlderWorker -> {
-                            sparesNothing(machine.name(), ofOlderWorker);
+                            logNoReuse(machine.name(), ofOlderWorker);
                             return null;
                         })))
                 .whenCompleteAsync((done, failure) -> delete(folder), blocking);
@@ -169,7 +169,7 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
     private MigrationOps.Known fetch(JsonNode session, IndexSource target, Path index) throws IOException {
         if (session.has(INDEX)) {
             Index told = Json.read(session.get(INDEX).toString(), Index.class);
-            IndexCopy.write(target, told, index);
+            IndexDownload.write(target, told, index);
             return new MigrationOps.Known(
                     index.toString(), told.key(), session.path(IN_PLACE).asBoolean());
         }
@@ -186,7 +186,7 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
         T get() throws IOException;
     }
 
-    private <T> CompletionStage<T> patiently(String vm, Path folder, T otherwise, Work<T> work) {
+    private <T> CompletionStage<T> withTimeout(String vm, Path folder, T otherwise, Work<T> work) {
         CompletableFuture<T> working = CompletableFuture.supplyAsync(
                 () -> {
                     try {
@@ -196,14 +196,14 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
                     }
                 },
                 blocking);
-        return working.copy().orTimeout(PATIENCE_S, TimeUnit.SECONDS).exceptionally(failure -> {
-            sparesNothing(vm, failure);
+        return working.copy().orTimeout(TIMEOUT_S, TimeUnit.SECONDS).exceptionally(failure -> {
+            logNoReuse(vm, failure);
             var unused = working.whenCompleteAsync((late, failed) -> delete(folder), blocking);
             return otherwise;
         });
     }
 
-    private static void sparesNothing(String vm, Throwable why) {
+    private static void logNoReuse(String vm, Throwable why) {
         LOG.info(
                 "VM {}: cannot reuse pages that the target already has, so all pages are sent: {}",
                 vm,

@@ -26,9 +26,9 @@ import java.util.concurrent.CompletionStage;
 
 /** Executes the source side's migration commands on this host's workers and files. */
 final class SourceDriver {
-    private final HostCopies copies;
+    private final LocalVms copies;
 
-    SourceDriver(HostCopies copies) {
+    SourceDriver(LocalVms copies) {
         this.copies = copies;
     }
 
@@ -53,7 +53,7 @@ final class SourceDriver {
 
     CompletionStage<?> pace(Attempt attempt, int mibPerSecond) {
         return copies.machine(attempt)
-                .request(MigrationOps.SEND_PACE, new MigrationOps.Pace(mibPerSecond), HostCopies.QUICK)
+                .request(MigrationOps.SEND_PACE, new MigrationOps.Pace(mibPerSecond), LocalVms.QUICK)
                 .exceptionally(failure -> {
                     throw new IllegalStateException(
                             "cannot limit the bandwidth: the VM's worker does not support it. If an older Stardust"
@@ -64,30 +64,29 @@ final class SourceDriver {
 
     CompletionStage<RoundSoFar> soFar(Attempt attempt) {
         return copies.machine(attempt)
-                .request(MigrationOps.SEND_PROGRESS, Map.of(), HostCopies.QUICK)
+                .request(MigrationOps.SEND_PROGRESS, Map.of(), LocalVms.QUICK)
                 .thenApply(reply -> Json.read(reply.toString(), RoundSoFar.class));
     }
 
     CompletionStage<WorkerResult> startSend(WorkerCommand.StartSend command, IndexSource target) {
         Attempt attempt = command.attempt();
         RemoteMachine machine = machineAt(attempt.vm(), attempt.epoch());
-        copies.streamComes.run();
-        CompletionStage<?> able = !copies.seals
+        copies.beforeStream.run();
+        CompletionStage<?> able = !copies.encrypts
                 ? CompletableFuture.completedStage(null)
-                : machine.request(MigrationOps.SEALS, Map.of(), HostCopies.QUICK)
-                        .exceptionally(failure -> {
-                            throw new IllegalStateException(
-                                    "cannot encrypt the migration: the VM's worker does not support it. If an older Stardust"
-                                            + " started the VM, restart the VM and try again",
-                                    failure);
-                        });
+                : machine.request(MigrationOps.SEALS, Map.of(), LocalVms.QUICK).exceptionally(failure -> {
+                    throw new IllegalStateException(
+                            "cannot encrypt the migration: the VM's worker does not support it. If an older Stardust"
+                                    + " started the VM, restart the VM and try again",
+                            failure);
+                });
         CompletionStage<?> started = able.thenCompose(
                         known -> copies.step(attempt.vm(), new VmEvent.OutgoingBegun(attempt.id()), null))
                 .thenCompose(begun -> machine.setTag(MigrationTag.outgoing(Json.write(attempt))))
                 .thenCompose(tagged -> machine.request(
                         MigrationOps.SEND_START,
                         new MigrationOps.SendStart(copies.aeronFolder.toString(), command.session()),
-                        HostCopies.QUICK));
+                        LocalVms.QUICK));
         return copies.offers
                 .<CompletionStage<?>>map(pages -> pages.send(machine, command.session(), target, started))
                 .orElse(started)
@@ -102,7 +101,7 @@ final class SourceDriver {
                         "VM " + vm + " is not running on this host (expected placement epoch " + epoch + ")"));
     }
 
-    private static RuntimeException unslowed(Throwable failure, WorkerCommand.Round round) {
+    private static RuntimeException explainThrottleFailure(Throwable failure, WorkerCommand.Round round) {
         boolean unknown =
                 Causes.of(failure) instanceof WorkerException e && e.code() == WorkerException.Code.BAD_REQUEST;
         return round.slowing() != null && unknown
@@ -119,9 +118,9 @@ final class SourceDriver {
 
     CompletionStage<WorkerResult> stopSending(Attempt attempt) {
         Optional<RemoteMachine> machine = copies.workers.machine(attempt.vm());
-        return machine.filter(found -> HostCopies.belongsTo(found.tag(), attempt))
-                .map(found -> found.request(MigrationOps.SEND_STOP, Map.of(), HostCopies.QUICK)
-                        .thenApply(HostCopies::handedOver))
+        return machine.filter(found -> LocalVms.belongsTo(found.tag(), attempt))
+                .map(found -> found.request(MigrationOps.SEND_STOP, Map.of(), LocalVms.QUICK)
+                        .thenApply(LocalVms::handedOver))
                 .orElseGet(() -> CompletableFuture.completedStage(new WorkerResult.HandedOver(machine.isEmpty())));
     }
 
@@ -129,10 +128,10 @@ final class SourceDriver {
         Attempt attempt = command.attempt();
         Optional<RemoteMachine> found = copies.workers.machine(attempt.vm());
         if (found.isEmpty()) {
-            return restsHere(command);
+            return keepStopped(command);
         }
         RemoteMachine machine = found.get();
-        return machine.request(MigrationOps.SEND_STOP, Map.of(), HostCopies.QUICK)
+        return machine.request(MigrationOps.SEND_STOP, Map.of(), LocalVms.QUICK)
                 .thenCompose(stopped -> copies.lookup(attempt.vm()))
                 .thenCompose(record -> {
                     VmRecord back = record.orElseThrow(
@@ -150,7 +149,7 @@ final class SourceDriver {
     }
 
     /** Handles a VM without a machine: its guest has exited in the meantime, or the VM was removed. */
-    private CompletionStage<WorkerResult> restsHere(WorkerCommand.ResumeSource command) {
+    private CompletionStage<WorkerResult> keepStopped(WorkerCommand.ResumeSource command) {
         return copies.lookup(command.attempt().vm())
                 .thenCompose(record -> record.filter(kept -> kept.epoch() < command.epoch())
                         .map(kept -> kept.at(command.epoch()))
@@ -164,7 +163,7 @@ final class SourceDriver {
                 .thenApply(done -> new WorkerResult.Ok());
     }
 
-    private CompletionStage<?> keepForTheWayBack(Attempt attempt) {
+    private CompletionStage<?> cacheMemory(Attempt attempt) {
         Optional<RemoteMachine> machine = copies.tagged(attempt);
         return copies.lookup(attempt.vm())
                 .thenCompose(record -> copies.offers.isEmpty() || machine.isEmpty() || record.isEmpty()
@@ -177,20 +176,20 @@ final class SourceDriver {
                 .request(
                         MigrationOps.SEND_ROUND,
                         new MigrationOps.Round(command.round(), command.slowing()),
-                        HostCopies.LONG)
+                        LocalVms.LONG)
                 .exceptionally(failure -> {
-                    throw unslowed(failure, command);
+                    throw explainThrottleFailure(failure, command);
                 })
                 .thenApply(SourceDriver::round);
     }
 
     CompletionStage<WorkerResult> sendFinal(Attempt attempt) {
         return copies.machine(attempt)
-                .request(MigrationOps.SEND_FINAL, Map.of(), HostCopies.LONG)
+                .request(MigrationOps.SEND_FINAL, Map.of(), LocalVms.LONG)
                 .thenApply(SourceDriver::round);
     }
 
     CompletionStage<WorkerResult> discard(Attempt attempt) {
-        return keepForTheWayBack(attempt).thenCompose(kept -> copies.discard(attempt, new VmEvent.OutgoingDone()));
+        return cacheMemory(attempt).thenCompose(kept -> copies.discard(attempt, new VmEvent.OutgoingDone()));
     }
 }

@@ -28,10 +28,10 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /** Executes the target side's migration commands on this host's workers and files. */
 final class TargetDriver {
-    private final HostCopies copies;
+    private final LocalVms copies;
     private final Map<Attempt, CompletableFuture<?>> preparing = new ConcurrentHashMap<>();
 
-    TargetDriver(HostCopies copies) {
+    TargetDriver(LocalVms copies) {
         this.copies = copies;
     }
 
@@ -48,8 +48,8 @@ final class TargetDriver {
 
     CompletionStage<WorkerResult> hold(Attempt attempt) {
         return copies.machine(attempt)
-                .request(MigrationOps.RECEIVE_HOLD, Map.of(), HostCopies.LONG)
-                .thenApply(HostCopies::handedOver);
+                .request(MigrationOps.RECEIVE_HOLD, Map.of(), LocalVms.LONG)
+                .thenApply(LocalVms::handedOver);
     }
 
     private CompletionStage<WorkerResult> prepareIncoming(WorkerCommand.PrepareIncoming command) {
@@ -67,14 +67,14 @@ final class TargetDriver {
                                 "host " + copies.self + " already has another copy of VM " + attempt.vm());
                     }
                     return copies.offers
-                            .map(pages -> receiveSparing(pages, record, command))
+                            .map(pages -> receiveWithPageReuse(pages, record, command))
                             .orElseGet(() -> incoming(record, command)
                                     .thenCompose(machine -> receive(machine, List.of(), false)));
                 })
                 .thenApply(WorkerResult.Session::new);
     }
 
-    private CompletionStage<String> receiveSparing(
+    private CompletionStage<String> receiveWithPageReuse(
             PageOffers pages, VmRecord record, WorkerCommand.PrepareIncoming command) {
         CompletionStage<PageOffers.Offer> gathered = pages.gather(record.spec(), copies.indexes);
         return incoming(record, command)
@@ -89,16 +89,16 @@ final class TargetDriver {
                 .thenCompose(saved -> copies.withVolumes(moving -> moving.arrives(record, command.spec())))
                 .thenCompose(
                         made -> copies.vmHost.incoming(record, MigrationTag.incoming(Json.write(command.attempt()))))
-                .thenCompose(machine -> copies.takeIn(record, machine).thenApply(in -> machine));
+                .thenCompose(machine -> copies.adopt(record, machine).thenApply(in -> machine));
     }
 
     private CompletionStage<String> receive(RemoteMachine machine, List<String> known, boolean inPlace) {
-        copies.streamComes.run();
+        copies.beforeStream.run();
         return machine.request(
                         MigrationOps.RECEIVE_START,
                         new MigrationOps.ReceiveStart(
-                                copies.aeronFolder.toString(), copies.endpoint, copies.seals, known, inPlace),
-                        HostCopies.QUICK)
+                                copies.aeronFolder.toString(), copies.endpoint, copies.encrypts, known, inPlace),
+                        LocalVms.QUICK)
                 .thenApply(reply -> Json.read(reply.path("session").asText(), ObjectNode.class)
                         .put(MigrationOps.TAKES_OVER, copies.takesOver.getAsBoolean())
                         .toString());
@@ -113,12 +113,12 @@ final class TargetDriver {
         return ifKnown(machine, MigrationOps.RECEIVE_STOP)
                 .thenCompose(reply -> reply.path("broken").asBoolean()
                         ? machine.destroy().thenApply(gone -> none)
-                        : CompletableFuture.completedStage(HostCopies.handedOver(reply)));
+                        : CompletableFuture.completedStage(LocalVms.handedOver(reply)));
     }
 
     /** Sends an operation that an old worker does not know and does not need. */
     private static CompletionStage<JsonNode> ifKnown(RemoteMachine machine, String operation) {
-        return machine.request(operation, Map.of(), HostCopies.QUICK).exceptionally(failure -> {
+        return machine.request(operation, Map.of(), LocalVms.QUICK).exceptionally(failure -> {
             if (Causes.of(failure) instanceof WorkerException e && e.code() == WorkerException.Code.UNKNOWN_OP) {
                 return MissingNode.getInstance();
             }
@@ -143,7 +143,7 @@ final class TargetDriver {
                             .startedFor(attempt.id(), command.epoch());
                     return copies.vmHost
                             .markStarted(attempt.vm())
-                            .thenCompose(marked -> runUnlessOver(machine))
+                            .thenCompose(marked -> resumeUnlessExited(machine))
                             .thenCompose(runs -> ifKnown(machine, MigrationOps.RECEIVE_SETTLE))
                             .thenCompose(settled -> machine.place(command.epoch(), ""))
                             .thenCompose(placed ->
@@ -158,7 +158,7 @@ final class TargetDriver {
                 });
     }
 
-    private static CompletionStage<Void> runUnlessOver(RemoteMachine machine) {
+    private static CompletionStage<Void> resumeUnlessExited(RemoteMachine machine) {
         return machine.resume().exceptionallyCompose(failure -> machine.status().thenAccept(status -> {
             if (status.phase() != Phase.ENDED && status.phase() != Phase.FAILED) {
                 throw new CompletionException(Causes.of(failure));

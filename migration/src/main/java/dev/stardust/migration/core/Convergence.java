@@ -20,7 +20,7 @@ public final class Convergence {
     private static final List<Integer> STEPS = List.of(50, 75, 90, 97);
 
     private static final int LONGEST_HOLD_MS = 100;
-    private static final int UNFELT_SHARE = 4;
+    private static final int NEGLIGIBLE_DIVISOR = 4;
 
     private final MigrationLimits limits;
 
@@ -57,7 +57,7 @@ public final class Convergence {
     public Decision decide(List<RoundStats> rounds) {
         long estimateMs = estimateMs(rounds);
         if (estimateMs <= limits.downtimeGoalMs()) {
-            return shrinksStill(rounds, estimateMs)
+            return isStillShrinking(rounds, estimateMs)
                     ? new Decision(Step.CONTINUE, estimateMs, "")
                     : new Decision(Step.FINAL, estimateMs, "the remaining pages can be sent within the downtime goal");
         }
@@ -89,11 +89,11 @@ public final class Convergence {
     }
 
     /** Whether one more short round would probably halve a pause that is still noticeable. */
-    private boolean shrinksStill(List<RoundStats> rounds, long estimateMs) {
+    private boolean isStillShrinking(List<RoundStats> rounds, long estimateMs) {
         int made = rounds.size();
         return made > 1
                 && made < limits.maxRounds()
-                && estimateMs > limits.downtimeGoalMs() / UNFELT_SHARE
+                && estimateMs > limits.downtimeGoalMs() / NEGLIGIBLE_DIVISOR
                 && 2 * rounds.get(made - 1).dirtyPages() < rounds.get(made - 2).dirtyPages()
                 && steps(rounds) == 0;
     }

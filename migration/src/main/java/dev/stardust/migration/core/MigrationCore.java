@@ -14,7 +14,7 @@ import java.util.Optional;
  * <p>{@link #on} takes an event and returns the effects to execute. The class does no I/O, reads no clock and is not
  * thread-safe.
  */
-public abstract sealed class MigrationCore permits SourceEnding, MigrationTargetCore {
+public abstract sealed class MigrationCore permits SourceCompletion, MigrationTargetCore {
     static final String BEAT_TIMER = "beat";
     static final String SILENT_TIMER = "silent";
     private static final String TXN_TIMER = "txn";
@@ -38,7 +38,7 @@ public abstract sealed class MigrationCore permits SourceEnding, MigrationTarget
     private Purpose purpose;
     private long readId;
     private String readKey;
-    private boolean glance;
+    private boolean localRead;
     private WorkerCommand command;
 
     MigrationCore(MigrationLimits limits, MigrationPhase phase) {
@@ -118,7 +118,7 @@ public abstract sealed class MigrationCore permits SourceEnding, MigrationTarget
             }
             case READ_TIMER -> {
                 if (readKey != null) {
-                    emit(new Effect.ReadRegistry(readId, readKey, glance));
+                    emit(new Effect.ReadRegistry(readId, readKey, localRead));
                     setTimer(READ_TIMER, limits.commitTimeoutMs());
                 }
             }
@@ -211,15 +211,15 @@ public abstract sealed class MigrationCore permits SourceEnding, MigrationTarget
     }
 
     /** Whether the last read was local, and so possibly stale. */
-    final boolean glanced() {
-        return glance;
+    final boolean wasLocalRead() {
+        return localRead;
     }
 
     final void read(String key, boolean atAGlance) {
         readId++;
         readKey = key;
-        glance = atAGlance;
-        emit(new Effect.ReadRegistry(readId, key, glance));
+        localRead = atAGlance;
+        emit(new Effect.ReadRegistry(readId, key, localRead));
         setTimer(READ_TIMER, limits.commitTimeoutMs());
     }
 

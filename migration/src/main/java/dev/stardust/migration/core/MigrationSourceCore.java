@@ -24,7 +24,7 @@ import java.util.OptionalLong;
  * <li>The VM is taken back only after the target confirms that it never started the guest and has no copy.
  * </ul>
  */
-public final class MigrationSourceCore extends SourceEnding {
+public final class MigrationSourceCore extends SourceCompletion {
     private static final String OFFER_TIMER = "offer";
     private static final String TOTAL_TIMER = "total";
     private static final String FINAL_TIMER = "final";
@@ -39,7 +39,7 @@ public final class MigrationSourceCore extends SourceEnding {
     private boolean openRefused;
 
     /** Whether the attempt is being opened from local, possibly stale reads of the cluster state. */
-    private boolean trusting = true;
+    private boolean usingLocalReads = true;
 
     private Handover handover;
 
@@ -94,7 +94,7 @@ public final class MigrationSourceCore extends SourceEnding {
                 Placement expected = new Placement(self, attempt.epoch());
                 if (placement.isPresent() && placement.get().equals(expected)) {
                     placementRevision = revision;
-                    read(MigrationRecord.key(vm()), trusting);
+                    read(MigrationRecord.key(vm()), usingLocalReads);
                 } else {
                     notOpened("VM " + vm() + " is no longer assigned to the source host (expected placement epoch "
                             + attempt.epoch() + ")");
@@ -200,8 +200,8 @@ public final class MigrationSourceCore extends SourceEnding {
     }
 
     private void notOpened(String reason) {
-        if (trusting) {
-            trusting = false;
+        if (usingLocalReads) {
+            usingLocalReads = false;
             openRefused = false;
             readPlacement();
         } else {

@@ -117,7 +117,7 @@ public final class MigrationTargetCore extends MigrationCore {
                 }
             }
             case RECOVERING, ABORTING, COMMITTING -> {
-                if (movesOn(record)) {
+                if (hasStartedNextMigration(record)) {
                     running();
                 } else {
                     settle(state);
@@ -138,7 +138,7 @@ public final class MigrationTargetCore extends MigrationCore {
     }
 
     /** Whether this host has started the VM's next migration, which proves that the VM ran here after this attempt. */
-    private boolean movesOn(Optional<MigrationRecord> record) {
+    private boolean hasStartedNextMigration(Optional<MigrationRecord> record) {
         return record.filter(next -> next.attempt().follows(attempt)).isPresent();
     }
 
@@ -149,7 +149,7 @@ public final class MigrationTargetCore extends MigrationCore {
             if (atSource) {
                 placementRevision = revision;
                 prepare();
-            } else if (glanced()) {
+            } else if (wasLocalRead()) {
                 readPlacement();
             } else {
                 refuse("VM " + attempt.vm() + " is no longer assigned to " + attempt.source()

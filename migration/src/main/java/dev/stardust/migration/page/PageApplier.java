@@ -50,7 +50,7 @@ public final class PageApplier implements AutoCloseable {
             BufferUtil.allocateDirectAligned(PageFrameFlyweight.MAX_DATA_PAGES * Pages.SIZE, Pages.SIZE);
     private final long unpackedAddress = BufferUtil.address(unpacked);
     private final ZstdDecompressCtx zstd = new ZstdDecompressCtx();
-    private final long[] told = new long[KIND_BLOCK + 1];
+    private final long[] received = new long[KIND_BLOCK + 1];
 
     private long sequence;
     private int file = -1;
@@ -155,7 +155,7 @@ public final class PageApplier implements AutoCloseable {
             int first = (int) frame.first(i);
             int run = (int) frame.run(i);
             int kind = frame.kind(i);
-            told[kind] += run;
+            received[kind] += run;
             switch (kind) {
                 case KIND_ZERO -> clear(first, run);
                 case KIND_BASE -> put(base.page(first), first, run);
@@ -298,12 +298,12 @@ public final class PageApplier implements AutoCloseable {
                     + " instead of round " + (round + 1));
         }
         for (int kind = KIND_DATA; kind <= KIND_BLOCK; kind++) {
-            if (buffer.getLong(HEADER_LENGTH + 8 * kind, LE) != told[kind]) {
-                throw new PageFrameException(
-                        "page counts of round " + (round + 1) + " do not match: received " + told[kind] + " of kind "
-                                + kind + ", but the source sent " + buffer.getLong(HEADER_LENGTH + 8 * kind, LE));
+            if (buffer.getLong(HEADER_LENGTH + 8 * kind, LE) != received[kind]) {
+                throw new PageFrameException("page counts of round " + (round + 1) + " do not match: received "
+                        + received[kind] + " of kind " + kind + ", but the source sent "
+                        + buffer.getLong(HEADER_LENGTH + 8 * kind, LE));
             }
-            told[kind] = 0;
+            received[kind] = 0;
         }
         if (buffer.getLong(HEADER_LENGTH + 48, LE) != stateLength || (last == 1 && stateLength != state.length)) {
             throw new PageFrameException("the device state is incomplete");

@@ -37,7 +37,7 @@ public final class PageEncoder implements AutoCloseable {
     private static final int NAMED_PER_FRAME = 512;
 
     private static final int MOST_GONE_SHARE = 16;
-    private static final int UNLOOKED_SHARE = 256;
+    private static final int SKIPPED_LOOKUP_DIVISOR = 256;
 
     /** The smallest allowed frame size limit. */
     public static final int MIN_FRAME_BYTES = HEADER_LENGTH + ENTRIES_PER_FRAME * ENTRY_LENGTH + 2 * Pages.SIZE;
@@ -75,7 +75,7 @@ public final class PageEncoder implements AutoCloseable {
      * The number of pages still to send without a lookup in {@link #known}. The first lookup takes longer than sending
      * them.
      */
-    private int unlooked;
+    private int lookupsToSkip;
 
     /** The number of pages in {@code staging} that have an entry. */
     private int decided;
@@ -205,7 +205,7 @@ public final class PageEncoder implements AutoCloseable {
         scanned -= gone; // They were counted as untouched.
         zero -= gone;
         targetKnows(file, theirs);
-        unlooked = file.entries() / UNLOOKED_SHARE;
+        lookupsToSkip = file.entries() / SKIPPED_LOOKUP_DIVISOR;
         for (int entry = 0; entry < file.entries(); entry++) {
             target.setHeld(file.page(entry), file.at(entry));
         }
@@ -241,14 +241,14 @@ public final class PageEncoder implements AutoCloseable {
             if (!target.isZero(number)) {
                 target.setZero(number);
                 zeroTold++;
-                tell(KIND_ZERO, number);
+                addMarker(KIND_ZERO, number);
             }
         } else if (base != null && Pages.equal(copy, base.page(number))) {
             baseEqual++;
             if (!target.isBase(number)) {
                 target.setBase(number);
                 baseTold++;
-                tell(KIND_BASE, number);
+                addMarker(KIND_BASE, number);
             }
         } else {
             stagedNumbers[staged] = number;
@@ -372,8 +372,8 @@ public final class PageEncoder implements AutoCloseable {
     }
 
     private int findKnown(long hash) {
-        if (unlooked > 0) {
-            unlooked--;
+        if (lookupsToSkip > 0) {
+            lookupsToSkip--;
             return -1;
         }
         return known == null ? -1 : known.find(hash);
@@ -383,7 +383,7 @@ public final class PageEncoder implements AutoCloseable {
      * Adds an entry without data. It may overtake the entries of staged pages, because the model of the target is
      * updated in the same order.
      */
-    private void tell(int kind, int number) {
+    private void addMarker(int kind, int number) {
         entry(kind, 0, number, 0);
         if (entriesRunOut()) {
             decide();
@@ -425,7 +425,7 @@ public final class PageEncoder implements AutoCloseable {
         long inFrame = frame.address() + offset;
         ByteBuffer from = staging;
         long fromAddress = stagingAddress;
-        if (compression != PageCompression.NONE && pays(packedLength(), length)) {
+        if (compression != PageCompression.NONE && savesEnough(packedLength(), length)) {
             flags |= PageFrameFlyweight.FLAG_LINES;
             from = packed;
             fromAddress = zstd == null ? inFrame : packedAddress;
@@ -435,7 +435,7 @@ public final class PageEncoder implements AutoCloseable {
         if (zstd != null && length > 0) {
             int compressed = zstd.compressDirectByteBuffer(
                     frame.bytes(), offset, (int) Zstd.compressBound(length), from, 0, length);
-            if (pays(compressed, length)) {
+            if (savesEnough(compressed, length)) {
                 flags |= PageFrameFlyweight.FLAG_ZSTD;
                 length = compressed;
             }
@@ -450,7 +450,7 @@ public final class PageEncoder implements AutoCloseable {
         staged = 0;
     }
 
-    private static boolean pays(int smaller, int length) {
+    private static boolean savesEnough(int smaller, int length) {
         return smaller < length - length / 8;
     }
 

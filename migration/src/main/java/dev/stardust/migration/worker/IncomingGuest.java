@@ -29,7 +29,7 @@ import org.agrona.DirectBuffer;
 final class IncomingGuest implements FrameHandler, AutoCloseable {
     private static final long SYNC_END_S = 60;
 
-    private final SessionParts resources = new SessionParts();
+    private final SessionResources resources = new SessionResources();
     private final LocalMachine machine;
     private final PageApplier applier;
     private final TargetLog log;
@@ -42,7 +42,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
      * The descriptor of the cached memory that the guest's memory may start as; -1 if there is none or a page has
      * arrived.
      */
-    private int leftCopy = -1;
+    private int cachedMemoryFd = -1;
 
     private CompletableFuture<Void> syncing = CompletableFuture.completedFuture(null);
 
@@ -78,7 +78,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
             if (asked.inPlace() && !asked.known().isEmpty()) {
                 int fd = Libc.open(asked.known().get(0), OpenFlags.READ_ONLY);
                 resources.add(() -> Libc.C.close(fd));
-                leftCopy = fd;
+                cachedMemoryFd = fd;
             }
         } catch (IOException | RuntimeException e) {
             resources.close();
@@ -103,7 +103,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
                 case StreamKind.LOG_TIMES_RESET -> logTimes.reset();
                 case StreamKind.LOG_RESET -> log.reset();
                 case StreamKind.HAND_OVER -> handedOver = true;
-                case StreamKind.AS_LEFT -> beginAsLeft();
+                case StreamKind.AS_LEFT -> startFromCachedMemory();
                 default -> throw new PageFrameException("received a frame of unknown kind " + kind);
             }
         } catch (IOException e) {
@@ -112,19 +112,19 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
         return true;
     }
 
-    private void beginAsLeft() {
-        if (leftCopy < 0) {
+    private void startFromCachedMemory() {
+        if (cachedMemoryFd < 0) {
             throw new PageFrameException(
                     "the source asked to start from cached memory that the target does not offer, or no longer"
                             + " offers");
         }
-        machine.beginAs(leftCopy);
-        leftCopy = -1;
+        machine.beginAs(cachedMemoryFd);
+        cachedMemoryFd = -1;
         applier.writesTo(-1);
     }
 
     private void pages(DirectBuffer buffer, int offset, int length) {
-        leftCopy = -1;
+        cachedMemoryFd = -1;
         int rounds = applier.rounds();
         applier.apply(buffer, offset, length);
         if (applier.rounds() > rounds && !applier.isComplete()) {

@@ -218,7 +218,7 @@ public final class MigrationOps {
                 (args, vm, events) -> {
                     Known known = fromTree(args, Known.class);
                     given(known.index());
-                    return with(vm, m -> m.sender().know(known));
+                    return with(vm, m -> m.sender().useKnownPages(known));
                 },
                 SEND_FINAL,
                 (args, vm, events) ->

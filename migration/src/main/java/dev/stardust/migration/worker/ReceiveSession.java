@@ -30,8 +30,8 @@ import org.agrona.concurrent.IdleStrategy;
  */
 final class ReceiveSession {
     private static final int FRAGMENTS_PER_POLL = 256;
-    private static final int START_LOOKS = 20;
-    private static final long START_LOOK_NS = TimeUnit.MILLISECONDS.toNanos(50);
+    private static final int START_POLLS = 20;
+    private static final long START_POLL_NS = TimeUnit.MILLISECONDS.toNanos(50);
 
     private final HostedMachine vm;
     private final LocalMachine machine;
@@ -86,7 +86,7 @@ final class ReceiveSession {
     }
 
     private void run() {
-        try (SessionParts resources = new SessionParts()) {
+        try (SessionResources resources = new SessionResources()) {
             hold(resources);
             if (held.complete(new Handover(started, false))) {
                 awaitStart();
@@ -102,8 +102,8 @@ final class ReceiveSession {
      * downtime.
      */
     private void awaitStart() {
-        for (int look = 0; look < START_LOOKS && !stopped && machine.statusNow().phase() == Phase.PAUSED; look++) {
-            LockSupport.parkNanos(START_LOOK_NS);
+        for (int look = 0; look < START_POLLS && !stopped && machine.statusNow().phase() == Phase.PAUSED; look++) {
+            LockSupport.parkNanos(START_POLL_NS);
         }
     }
 
@@ -120,7 +120,7 @@ final class ReceiveSession {
         }
     }
 
-    private void hold(SessionParts resources) {
+    private void hold(SessionResources resources) {
         try {
             IncomingGuest guest = resources.add(new IncomingGuest(vm, machine, asked));
             StreamTransport transport = resources

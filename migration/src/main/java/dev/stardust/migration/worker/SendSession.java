@@ -50,7 +50,7 @@ final class SendSession {
     /**
      * After a longer round, check that the target is alive. A handover to a dead target would leave the guest paused.
      */
-    private static final long UNHEARD_NS = TimeUnit.MILLISECONDS.toNanos(50);
+    private static final long LIVENESS_CHECK_NS = TimeUnit.MILLISECONDS.toNanos(50);
 
     private final HostedMachine vm;
     private final LocalMachine machine;
@@ -63,7 +63,7 @@ final class SendSession {
     private final ThreadPoolExecutor thread;
 
     // Used only by the session's thread.
-    private final SessionParts resources = new SessionParts();
+    private final SessionResources resources = new SessionResources();
     private PageEncoder encoder;
     private SourceDisks disks;
     private SourceLog log;
@@ -149,7 +149,7 @@ final class SendSession {
         });
     }
 
-    synchronized CompletableFuture<Void> know(MigrationOps.Known told) {
+    synchronized CompletableFuture<Void> useKnownPages(MigrationOps.Known told) {
         if (informed != null) {
             return informed;
         }
@@ -159,7 +159,7 @@ final class SendSession {
                 KnownPages known = resources.add(KnownPages.open(Path.of(told.index())));
                 PageHasher hasher = told.key() == null ? Blake3::hashPages : new KeyedHasher(told.key());
                 if (inPlace && encoder.targetBeginsAs(known, hasher, pending)) {
-                    out.beginAsLeft();
+                    out.startFromCachedMemory();
                 } else {
                     encoder.targetKnows(known, hasher);
                 }
@@ -209,7 +209,7 @@ final class SendSession {
         CompletableFuture<T> done = new CompletableFuture<>();
         thread.execute(() -> {
             try {
-                requireSound();
+                requireNotFailed();
                 done.complete(work.call());
             } catch (Throwable e) {
                 WorkerException told = WorkerException.of(doing, e);
@@ -221,7 +221,7 @@ final class SendSession {
         return done;
     }
 
-    private synchronized void requireSound() {
+    private synchronized void requireNotFailed() {
         if (failure != null) {
             throw failure;
         }
@@ -268,7 +268,7 @@ final class SendSession {
         // of pages to copy, and the target waits for its QEMU to start at the end of the first round.
         if ((number == 1 && vm.spec().qemu() != null)
                 || counts.sentPages() + counts.samePages() + counts.diskBlocks() >= AWAITED_PAGES
-                || System.nanoTime() - beganNs > UNHEARD_NS) {
+                || System.nanoTime() - beganNs > LIVENESS_CHECK_NS) {
             out.awaitTaken();
         }
         machine.collectDirty(pending);
@@ -310,7 +310,7 @@ final class SendSession {
         machine.collectDirty(pending);
         meter = new RoundMeter(round, pending.cardinality() + disks.collect(), encoder::taken);
         // Throttle only after collecting writes, because a paused guest may report all pages as dirty.
-        GuestBrake brake = slowing == null ? null : new GuestBrake(machine, slowing);
+        GuestThrottle brake = slowing == null ? null : new GuestThrottle(machine, slowing);
         try (brake) {
             encoder.pages(pending);
             pending.clear();

@@ -123,7 +123,7 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
     }
 
     /** Tells the target to start its memory from the cached copy that its session offered. */
-    void beginAsLeft() {
+    void startFromCachedMemory() {
         kind = StreamKind.AS_LEFT;
         send(StreamKind.KIND_LENGTH, NOTHING, 0, 0);
     }

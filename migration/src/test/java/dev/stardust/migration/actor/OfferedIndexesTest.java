@@ -39,7 +39,7 @@ final class OfferedIndexesTest {
 
     private byte[] read(IndexSource from, Index index) throws IOException {
         Path file = Files.createTempDirectory(folder, "read").resolve("index");
-        IndexCopy.write(from, index, file);
+        IndexDownload.write(from, index, file);
         return Files.readAllBytes(file);
     }
 

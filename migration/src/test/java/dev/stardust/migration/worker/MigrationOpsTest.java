@@ -355,7 +355,7 @@ class MigrationOpsTest {
                     out)) {
                 encoder.endRound(1, false);
             }
-            out.beginAsLeft();
+            out.startFromCachedMemory();
             assertRefused("no longer offers", target, MigrationOps.RECEIVE_HOLD, NOTHING);
         }
     }

@@ -38,8 +38,8 @@ public final class ApiServer implements AutoCloseable {
     /** The header in which a client names its user, and the {@link Call} parameter that identifies the caller. */
     public static final String ASKER = "X-Stardust-User";
 
-    private static final int ANSWER_TIMEOUT_S = 60;
-    private static final long MOST_WAIT_MS = 30_000;
+    private static final int RESPONSE_TIMEOUT_S = 60;
+    private static final long MAX_WAIT_MS = 30_000;
     private static final int MAX_BODY_BYTES = 4 << 20;
     private static final int MAX_THREADS = 24;
 
@@ -81,8 +81,7 @@ public final class ApiServer implements AutoCloseable {
                                 ErrorCode.NOT_FOUND, "unknown API route " + ctx.method() + " " + ctx.path()));
             }
         });
-        routes.on(
-                Api.JOB, call -> jobs.get(call.word("job")).showWithin(Math.min(call.number("waitMs"), MOST_WAIT_MS)));
+        routes.on(Api.JOB, call -> jobs.get(call.word("job")).awaitState(Math.min(call.number("waitMs"), MAX_WAIT_MS)));
         routes.operations().forEach(this::serve);
         String description = OpenApi.describe(routes.operations());
         server.get(
@@ -111,13 +110,14 @@ public final class ApiServer implements AutoCloseable {
             if (!reads) {
                 unknown.checkQuery(ctx.queryParamMap());
             }
-            Call<Q> call = new Call<>(reads ? null : body(ctx, operation.request(), unknown), words(ctx), null);
+            Call<Q> call = new Call<>(reads ? null : body(ctx, operation.request(), unknown), parameters(ctx), null);
             unknown.warnings().forEach(warning -> ctx.res().addHeader("Warning", "299 - \"" + warning + "\""));
-            CompletionStage<?> answer = operation.isLong() ? begin(ctx, operation, call) : routes.ask(operation, call);
+            CompletionStage<?> answer =
+                    operation.isLong() ? startJob(ctx, operation, call) : routes.ask(operation, call);
             ctx.future(() -> answer.toCompletableFuture()
                     .copy()
-                    .orTimeout(ANSWER_TIMEOUT_S, TimeUnit.SECONDS)
-                    .thenAccept(told -> answer(ctx, withWarnings(told, unknown.warnings())))
+                    .orTimeout(RESPONSE_TIMEOUT_S, TimeUnit.SECONDS)
+                    .thenAccept(told -> respond(ctx, withWarnings(told, unknown.warnings())))
                     .exceptionally(failure -> {
                         fail(ctx, failure);
                         return null;
@@ -148,20 +148,20 @@ public final class ApiServer implements AutoCloseable {
                 : Requests.read(ctx.body(), type, unknown);
     }
 
-    private static boolean takesPlain(Context ctx) {
+    private static boolean acceptsBinary(Context ctx) {
         return PlainBytes.TYPE.equals(ctx.header("Accept"));
     }
 
-    private <Q, A> CompletionStage<Api.JobState> begin(Context ctx, Operation<Q, A> operation, Call<Q> call) {
+    private <Q, A> CompletionStage<Api.JobState> startJob(Context ctx, Operation<Q, A> operation, Call<Q> call) {
         Job job = jobs.start(begun -> routes.ask(operation, new Call<>(call.body(), call.words(), begun)));
-        if (job.refusal() != null) {
-            return CompletableFuture.failedFuture(job.refusal());
+        if (job.failure() != null) {
+            return CompletableFuture.failedFuture(job.failure());
         }
         ctx.status(HttpStatus.ACCEPTED);
         return CompletableFuture.completedFuture(new Api.JobState(job.id(), null, null, null, null, null, null));
     }
 
-    private static Map<String, List<String>> words(Context ctx) {
+    private static Map<String, List<String>> parameters(Context ctx) {
         Map<String, List<String>> words = new HashMap<>(ctx.queryParamMap());
         ctx.pathParamMap().forEach((name, value) -> words.put(name, List.of(value)));
         String file = ctx.header(FILE_NAME);
@@ -170,7 +170,7 @@ public final class ApiServer implements AutoCloseable {
         }
         String user = ctx.header(ASKER);
         words.put(ASKER, List.of((user != null && user.matches("[\\w.-]{1,40}") ? user + "@" : "") + ctx.ip()));
-        if (takesPlain(ctx)) {
+        if (acceptsBinary(ctx)) {
             words.put(PlainBytes.TYPE, List.of("true"));
         }
         return words;
@@ -178,7 +178,7 @@ public final class ApiServer implements AutoCloseable {
 
     private void authorize(Context ctx) {
         boolean secure = ctx.req().isSecure();
-        if (!secure && !door.takesPlainText() && !isOfThisMachine(ctx)) {
+        if (!secure && !door.takesPlainText() && !isLocal(ctx)) {
             fail(
                     ctx,
                     new ClusterException(
@@ -208,13 +208,13 @@ public final class ApiServer implements AutoCloseable {
         }
     }
 
-    private static boolean isOfThisMachine(Context ctx) {
+    private static boolean isLocal(Context ctx) {
         return ctx.req().getRemoteAddr().equals(ctx.req().getLocalAddr())
                 || ctx.req().getRemoteAddr().startsWith("127.");
     }
 
-    private static void answer(Context ctx, Object answer) {
-        Optional<PlainBytes> plain = takesPlain(ctx) ? PlainBytes.of(answer) : Optional.empty();
+    private static void respond(Context ctx, Object answer) {
+        Optional<PlainBytes> plain = acceptsBinary(ctx) ? PlainBytes.of(answer) : Optional.empty();
         if (plain.isPresent()) {
             ctx.header(PlainBytes.HEADER, plain.get().rest())
                     .contentType(PlainBytes.TYPE)
@@ -231,7 +231,7 @@ public final class ApiServer implements AutoCloseable {
     private static void fail(Context ctx, Throwable e) {
         ClusterException failure = Failures.toClusterException(e);
         ctx.status(Failures.httpStatus(failure.code()));
-        answer(
+        respond(
                 ctx,
                 JsonNodeFactory.instance
                         .objectNode()

@@ -63,31 +63,31 @@ public final class Job {
     }
 
     /** Returns the job's state as soon as the job finishes, or after {@code ms} milliseconds. */
-    CompletionStage<Api.JobState> showWithin(long ms) {
+    CompletionStage<Api.JobState> awaitState(long ms) {
         CompletableFuture<Void> due = new CompletableFuture<>();
         Runnable wake = () -> due.complete(null);
         waiting.add(wake);
-        if (ms == 0 || ended()) {
+        if (ms == 0 || isFinished()) {
             waiting.remove(wake);
-            return CompletableFuture.completedStage(show());
+            return CompletableFuture.completedStage(snapshot());
         }
         // The response is written to a socket, which must not block the job's thread or the shared timer thread.
         return due.completeOnTimeout(null, ms, TimeUnit.MILLISECONDS).thenApplyAsync(now -> {
             waiting.remove(wake);
-            return show();
+            return snapshot();
         });
     }
 
     /** Returns the job's failure, or null if it has not failed. */
-    ClusterException refusal() {
+    ClusterException failure() {
         return refusal;
     }
 
-    boolean ended() {
+    boolean isFinished() {
         return !state.equals("running");
     }
 
-    Api.JobState show() {
+    Api.JobState snapshot() {
         // The state is read first: a job seen as done has its final result.
         String now = state;
         return new Api.JobState(id, now, done, total, code, message, Api.JSON.valueToTree(result));

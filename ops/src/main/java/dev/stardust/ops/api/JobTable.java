@@ -45,7 +45,7 @@ final class JobTable {
     private void forgetOld() {
         Iterator<Job> oldest = jobs.values().iterator();
         while (jobs.size() >= MAX_JOBS && oldest.hasNext()) {
-            if (oldest.next().ended()) {
+            if (oldest.next().isFinished()) {
                 oldest.remove();
             }
         }

@@ -20,7 +20,7 @@ import java.util.regex.Pattern;
 
 /** Generates the OpenAPI 3.0 document of the HTTP API from the request and response records of its operations. */
 final class OpenApi {
-    private static final Pattern WORD = Pattern.compile("\\{(\\w+)}");
+    private static final Pattern PATH_PARAMETER = Pattern.compile("\\{(\\w+)}");
 
     private final ObjectNode schemas = JsonNodeFactory.instance.objectNode();
 
@@ -47,7 +47,7 @@ final class OpenApi {
     private void add(ObjectNode path, Operation<?, ?> operation) {
         ObjectNode one =
                 path.putObject(operation.method().toLowerCase(Locale.ROOT)).put("summary", operation.summary());
-        Matcher words = WORD.matcher(operation.path());
+        Matcher words = PATH_PARAMETER.matcher(operation.path());
         while (words.find()) {
             ObjectNode word = one.withArrayProperty("parameters")
                     .addObject()

@@ -129,7 +129,7 @@ final class Requests {
                 throw rejected;
             }
             if (e.getCause() instanceof StreamReadException broken) {
-                throw noJson(broken);
+                throw invalidJson(broken);
             }
             String field = e.getPath().stream()
                     .map(JsonMappingException.Reference::getFieldName)
@@ -137,17 +137,17 @@ final class Requests {
                     .collect(Collectors.joining("."));
             Class<?> wanted = e instanceof MismatchedInputException mismatch ? mismatch.getTargetType() : null;
             throw usage("the request " + (field.isEmpty() ? "body" : "field '" + field + "'") + " must be "
-                    + words(wanted));
+                    + typeName(wanted));
         } catch (JsonProcessingException e) {
-            throw noJson(e);
+            throw invalidJson(e);
         }
     }
 
-    private static ClusterException noJson(JsonProcessingException e) {
+    private static ClusterException invalidJson(JsonProcessingException e) {
         return usage("the request body is not valid JSON: " + e.getOriginalMessage());
     }
 
-    private static String words(Class<?> wanted) {
+    private static String typeName(Class<?> wanted) {
         if (wanted == String.class) {
             return "a string";
         }

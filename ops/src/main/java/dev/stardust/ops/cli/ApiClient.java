@@ -139,7 +139,7 @@ public final class ApiClient {
     }
 
     /** The payload limit per request in bytes. It is higher for binary requests, which older nodes do not support. */
-    int mostBytes() {
+    int maxPayloadBytes() {
         return takesPlain ? PLAIN_BYTES : JSON_BYTES;
     }
 

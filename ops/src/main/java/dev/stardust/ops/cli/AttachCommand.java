@@ -25,7 +25,7 @@ final class AttachCommand implements Callable<Integer> {
     private NodeOptions node;
 
     @Option(names = "--no-stdin", description = "Do not forward standard input; only show the output.")
-    private boolean lookOn;
+    private boolean noStdin;
 
     @Parameters(paramLabel = "VM", description = "Name of the VM.")
     private String vm;
@@ -36,19 +36,19 @@ final class AttachCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         PrintWriter err = spec.commandLine().getErr();
-        return InGuest.guarded(err, () -> {
+        return GuestSessions.guarded(err, () -> {
             ApiClient client = node.client();
             JsonNode known = client.get("/vms/" + ApiClient.escape(vm));
             boolean terminal = known.path("tty").asBoolean() && Terminal.isTerminal(0) && Terminal.isTerminal(1);
-            boolean input = known.path("stdin").asBoolean() && !lookOn;
+            boolean input = known.path("stdin").asBoolean() && !noStdin;
             SessionClient session = new SessionClient(client, vm);
             if (known.path("tty").asBoolean()) {
                 session.expectTerminal();
             }
             try (SignalTrap signals = new SignalTrap()) {
                 signals.to(session::signal);
-                return InGuest.code(
-                        InGuest.converse(
+                return GuestSessions.code(
+                        GuestSessions.runSession(
                                 session, Map.of("stdin", input), terminal, input, true, session::begin, () -> {}),
                         err);
             }

@@ -14,7 +14,7 @@ import picocli.CommandLine.Parameters;
             "The guest decides how much it releases; 'stardust inspect' shows the amount."
         },
         footer = "stardust balloon web 64MiB")
-final class BalloonCommand extends AskCommand<Ballooned> {
+final class BalloonCommand extends ResultCommand<Ballooned> {
     @Parameters(index = "0", paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
@@ -26,7 +26,7 @@ final class BalloonCommand extends AskCommand<Ballooned> {
     private String size;
 
     @Override
-    Ballooned ask(ApiClient client) {
+    Ballooned fetch(ApiClient client) {
         return client.ask(Vms.BALLOON, new Vms.Balloon(size), vm);
     }
 

@@ -18,9 +18,9 @@ import picocli.CommandLine.Parameters;
         subcommands = {BaseCommand.Ls.class, BaseCommand.Remove.class})
 final class BaseCommand {
     @Command(name = "ls", mixinStandardHelpOptions = true, description = "List bases.", footer = "stardust base ls")
-    static final class Ls extends AskCommand<Base[]> {
+    static final class Ls extends ResultCommand<Base[]> {
         @Override
-        Base[] ask(ApiClient client) {
+        Base[] fetch(ApiClient client) {
             return client.ask(Images.BASES, null);
         }
 
@@ -39,12 +39,12 @@ final class BaseCommand {
             mixinStandardHelpOptions = true,
             description = {"Remove a base.", "VMs that were started from it keep running."},
             footer = "stardust base rm warm")
-    static final class Remove extends AskCommand<Named> {
+    static final class Remove extends ResultCommand<Named> {
         @Parameters(paramLabel = "BASE", description = "Name of the base.")
         private String base;
 
         @Override
-        Named ask(ApiClient client) {
+        Named fetch(ApiClient client) {
             return client.ask(Images.REMOVE_BASE, null, base);
         }
 

@@ -27,7 +27,7 @@ import picocli.CommandLine.Spec;
         subcommands = {BundleCommand.Inspect.class, BundleCommand.Verify.class, BundleCommand.Keygen.class})
 final class BundleCommand {
     /** Base class for commands that open a bundle, decrypt it and look up its signer. */
-    abstract static class Reading implements Callable<Integer> {
+    abstract static class BundleReader implements Callable<Integer> {
         @Mixin
         private PasswordOption password;
 
@@ -73,7 +73,7 @@ final class BundleCommand {
             mixinStandardHelpOptions = true,
             description = "Show the VM in a bundle and who signed it.",
             footer = "stardust bundle inspect web.smolmachine")
-    static final class Inspect extends Reading {
+    static final class Inspect extends BundleReader {
         @Option(names = "--json", description = "Print the VM's full configuration as JSON.")
         private boolean json;
 
@@ -110,7 +110,7 @@ final class BundleCommand {
                         + " with code 6."
             },
             footer = "stardust bundle verify --signers release.key.pub web.smolmachine")
-    static final class Verify extends Reading {
+    static final class Verify extends BundleReader {
         @Override
         int read(BundleFile bundle, BundleContents contents, Signer signer, PrintWriter out) throws IOException {
             try (ByteProgress bar = ByteProgress.of("reading " + bundle)) {

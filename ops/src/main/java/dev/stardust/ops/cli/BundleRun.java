@@ -48,10 +48,10 @@ final class BundleRun {
 
     /** Starts the bundle's VM. Settings that {@code vm} does not override stay as they were packed. */
     Plan run(ApiClient client, String file, Map<String, Object> vm, Map<String, String> secrets) {
-        return given(
+        return withBundle(
                 client,
                 file,
-                (at, checked) -> TypedWords.told(() -> Jobs.run(
+                (at, checked) -> RunErrors.withOptionNames(() -> Jobs.run(
                         client,
                         Bundles.RUN,
                         new Bundles.Run(
@@ -62,11 +62,11 @@ final class BundleRun {
                                 secrets,
                                 ApiClient.JSON.valueToTree(vm)),
                         checked.vm(),
-                        this::tellEarly)));
+                        this::reportEarlyStart)));
     }
 
     /** Reports on the second poll that shows a running VM, because the first may already be the final result. */
-    private void tellEarly(Plan soFar) {
+    private void reportEarlyStart(Plan soFar) {
         if (soFar.vms() != null && ++seenRunning == 2) {
             CliContext.current()
                     .err()
@@ -75,8 +75,8 @@ final class BundleRun {
     }
 
     /** Imports the bundle as a snapshot and returns the snapshot's name. */
-    String keep(ApiClient client, String file, String name, Map<String, String> secrets) {
-        return given(client, file, (at, checked) -> Jobs.run(
+    String importAsSnapshot(ApiClient client, String file, String name, Map<String, String> secrets) {
+        return withBundle(client, file, (at, checked) -> Jobs.run(
                         client,
                         Bundles.IMPORT,
                         new Bundles.Import(at.path(), checked.root(), at.key(), trustedOnly, secrets, name),
@@ -85,11 +85,11 @@ final class BundleRun {
                 .name());
     }
 
-    private <A> A given(ApiClient client, String file, BiFunction<Bundles.File, Checked, A> use) {
+    private <A> A withBundle(ApiClient client, String file, BiFunction<Bundles.File, Checked, A> use) {
         Function<String, A> ask = path -> {
             Bundles.File at = new Bundles.File(path, key);
             Checked checked = client.ask(Bundles.CHECK, at);
-            tell(shown, checked);
+            printSigner(shown, checked);
             return use.apply(at, checked);
         };
         // The node verifies the bundle anyway. A local check pays off only if the file must be uploaded.
@@ -101,14 +101,14 @@ final class BundleRun {
             shown = file;
             return ask.apply(there.get());
         }
-        look(file);
+        openLocally(file);
         return BundleFile.isOnWeb(file)
                 ? ask.apply(file)
                 : Upload.to(client, CliContext.current().path(file), null, ask);
     }
 
     /** Opens the bundle locally, to detect errors early and to ask for its password only once. */
-    void look(String file) {
+    void openLocally(String file) {
         if (shown != null) {
             return;
         }
@@ -131,7 +131,7 @@ final class BundleRun {
                 : BundleFile.open(CliContext.current().path(file));
     }
 
-    private static void tell(String file, Checked checked) {
+    private static void printSigner(String file, Checked checked) {
         String by = checked.signer() == null
                 ? "not signed, so anyone could have created or modified it"
                 : checked.known() == null

@@ -28,7 +28,7 @@ public final class CliException extends RuntimeException {
     }
 
     /** Whether the node was unreachable or the connection broke. */
-    boolean isOfConnection() {
+    boolean isConnectionFailure() {
         return getCause() instanceof IOException;
     }
 

@@ -21,7 +21,7 @@ import picocli.CommandLine.Parameters;
         description = {"Start copies of a running VM or a snapshot.", "Each clone resumes from the same point in time."
         },
         footer = "stardust clone web --count 3")
-final class CloneCommand extends AskCommand<Plan> {
+final class CloneCommand extends ResultCommand<Plan> {
     @Parameters(paramLabel = "VM|SNAPSHOT", description = "Name of a VM or a snapshot.")
     private String of;
 
@@ -46,7 +46,7 @@ final class CloneCommand extends AskCommand<Plan> {
     private String host;
 
     @Override
-    Plan ask(ApiClient client) {
+    Plan fetch(ApiClient client) {
         if (count < 1) {
             throw new CliException(CliException.USAGE, "--count must be at least 1, not " + count);
         }

@@ -19,12 +19,12 @@ import picocli.CommandLine.Parameters;
             ClusterCommand.Init.class,
             ClusterCommand.Join.class,
             ClusterCommand.Status.class,
-            UpkeepCommands.Settings.class,
-            ClusterCareCommands.Token.class,
-            ClusterCareCommands.Secure.class,
-            ClusterCareCommands.Backup.class,
-            ClusterCareCommands.Recover.class,
-            ClusterCareCommands.Restore.class
+            MaintenanceCommands.Settings.class,
+            ClusterAdminCommands.Token.class,
+            ClusterAdminCommands.Secure.class,
+            ClusterAdminCommands.Backup.class,
+            ClusterAdminCommands.Recover.class,
+            ClusterAdminCommands.Restore.class
         })
 final class ClusterCommand {
     @Command(
@@ -32,7 +32,7 @@ final class ClusterCommand {
             mixinStandardHelpOptions = true,
             description = "Create a new cluster with this node as its first member.",
             footer = "stardust cluster init")
-    static final class Init extends AskCommand<Made> {
+    static final class Init extends ResultCommand<Made> {
         @Option(
                 names = "--secure",
                 description =
@@ -43,7 +43,7 @@ final class ClusterCommand {
         private boolean tls;
 
         @Override
-        Made ask(ApiClient client) {
+        Made fetch(ApiClient client) {
             Made made = client.askWith("secure=" + secure, Nodes.INIT, null);
             tls = Boolean.TRUE.equals(client.ask(Nodes.CLUSTER, null).tls());
             return made;
@@ -71,7 +71,7 @@ final class ClusterCommand {
                 "stardust cluster join --token TOKEN 10.0.0.1:7700",
                 "stardust cluster join --node 127.0.0.1:7710 127.0.0.1:7700"
             })
-    static final class Join extends AskCommand<Made> {
+    static final class Join extends ResultCommand<Made> {
         @Parameters(paramLabel = "MEMBER", description = "API address (HOST:PORT) of any node in the cluster.")
         private String member;
 
@@ -83,7 +83,7 @@ final class ClusterCommand {
         private String token;
 
         @Override
-        Made ask(ApiClient client) {
+        Made fetch(ApiClient client) {
             return client.ask(Nodes.JOIN, new Nodes.Join(member, token));
         }
 
@@ -98,9 +98,9 @@ final class ClusterCommand {
             mixinStandardHelpOptions = true,
             description = "Show the cluster's leader, hosts and replication status.",
             footer = "stardust cluster status")
-    static final class Status extends AskCommand<Cluster> {
+    static final class Status extends ResultCommand<Cluster> {
         @Override
-        Cluster ask(ApiClient client) {
+        Cluster fetch(ApiClient client) {
             return client.ask(Nodes.CLUSTER, null);
         }
 

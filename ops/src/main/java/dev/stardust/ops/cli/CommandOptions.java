@@ -81,7 +81,7 @@ final class CommandOptions {
     static Map<String, String> environment(List<String> variables, List<Path> files, Map<String, String> here) {
         Map<String, String> all = new LinkedHashMap<>();
         for (Path file : files) {
-            SavedText.read(file)
+            TextFiles.read(file)
                     .lines()
                     .map(String::stripLeading)
                     .filter(line -> !line.isBlank() && !line.startsWith("#"))

@@ -49,7 +49,7 @@ final class ConsoleSession {
                 RawTerminal.makeTransparent(terminal);
                 // Print the banner only now: a user who sees it may press Ctrl-C, which must reach the guest.
                 say(out, "[console of " + vm + ": press Ctrl-] to disconnect]\r\n");
-                boolean left = converse(terminal, out);
+                boolean left = relay(terminal, out);
                 say(
                         out,
                         left
@@ -63,7 +63,7 @@ final class ConsoleSession {
     }
 
     /** Returns true if the user disconnected, false if the console closed. */
-    private boolean converse(Terminal terminal, OutputStream out) throws IOException {
+    private boolean relay(Terminal terminal, OutputStream out) throws IOException {
         NonBlockingReader keys = terminal.reader();
         int waitMs = SHORTEST_WAIT_MS;
         while (!ended) {

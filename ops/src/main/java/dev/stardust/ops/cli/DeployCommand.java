@@ -72,7 +72,7 @@ final class DeployCommand implements Callable<Integer> {
         if (planned != null) {
             return follow(client, client.tree(Deployments.APPLY, null, "", planned));
         }
-        String text = SavedText.read(file);
+        String text = TextFiles.read(file);
         Plan plan = ApiClient.read(upload(client, file, text, Deployments.PLAN, options.query()), Plan.class);
         PrintWriter out = spec.commandLine().getOut();
         if (dryRun) {
@@ -95,7 +95,7 @@ final class DeployCommand implements Callable<Integer> {
                                 client,
                                 job,
                                 "deploy",
-                                new JobNews(spec.commandLine().getErr()),
+                                new JobMessagePrinter(spec.commandLine().getErr()),
                                 state -> detach && state.path("result").has("changes"))),
                 Plan.class);
         output.print(out, result, o -> (detach ? changes(result) : PsCommand.table(result.vms())).print(o));

@@ -34,7 +34,7 @@ import picocli.CommandLine.Spec;
         })
 final class DeploymentCommand {
     /** Base class for commands that act on one deployment. */
-    abstract static class OnOne<A> extends AskCommand<A> {
+    abstract static class SingleDeploymentCommand<A> extends ResultCommand<A> {
         @Parameters(index = "0", paramLabel = "DEPLOYMENT", description = "Name of the deployment.")
         String name;
     }
@@ -45,9 +45,9 @@ final class DeploymentCommand {
             mixinStandardHelpOptions = true,
             description = "List deployments.",
             footer = "stardust deployment ls")
-    static final class Ls extends AskCommand<Summary[]> {
+    static final class Ls extends ResultCommand<Summary[]> {
         @Override
-        Summary[] ask(ApiClient client) {
+        Summary[] fetch(ApiClient client) {
             return client.ask(Deployments.LIST, null);
         }
 
@@ -74,9 +74,9 @@ final class DeploymentCommand {
             mixinStandardHelpOptions = true,
             description = "Show a deployment's VMs, their revisions and its file.",
             footer = "stardust deployment inspect shop")
-    static final class Inspect extends OnOne<Details> {
+    static final class Inspect extends SingleDeploymentCommand<Details> {
         @Override
-        Details ask(ApiClient client) {
+        Details fetch(ApiClient client) {
             return client.ask(Deployments.GET, null, name);
         }
 
@@ -126,9 +126,9 @@ final class DeploymentCommand {
                 "With -o json, the output includes the deployment file of each revision."
             },
             footer = "stardust deployment history shop")
-    static final class History extends OnOne<List<Version>> {
+    static final class History extends SingleDeploymentCommand<List<Version>> {
         @Override
-        List<Version> ask(ApiClient client) {
+        List<Version> fetch(ApiClient client) {
             return client.ask(Deployments.GET, null, name).history();
         }
 
@@ -141,7 +141,7 @@ final class DeploymentCommand {
     }
 
     /** Base class for commands that redeploy and follow the resulting job. */
-    abstract static class Deploying extends OnOne<Plan> {
+    abstract static class Deploying extends SingleDeploymentCommand<Plan> {
         @Spec
         private CommandSpec command;
 
@@ -151,7 +151,7 @@ final class DeploymentCommand {
                             client,
                             client.tree(operation, body, "", name),
                             "",
-                            new JobNews(command.commandLine().getErr())),
+                            new JobMessagePrinter(command.commandLine().getErr())),
                     Plan.class);
         }
 
@@ -179,7 +179,7 @@ final class DeploymentCommand {
         private Map<String, Integer> counts;
 
         @Override
-        Plan ask(ApiClient client) {
+        Plan fetch(ApiClient client) {
             return follow(client, Deployments.SCALE, new Deployments.Scale(counts));
         }
     }
@@ -201,7 +201,7 @@ final class DeploymentCommand {
         private Integer revision;
 
         @Override
-        Plan ask(ApiClient client) {
+        Plan fetch(ApiClient client) {
             return follow(client, Deployments.ROLL_BACK, new Deployments.Rollback(revision));
         }
     }
@@ -214,7 +214,7 @@ final class DeploymentCommand {
                 "You can set a quota before the deployment exists."
             },
             footer = "stardust deployment quota shop --vms 10 --memory 8GiB")
-    static final class Quota extends OnOne<Limits> {
+    static final class Quota extends SingleDeploymentCommand<Limits> {
         @Option(names = "--vms", paramLabel = "N", description = "Limit the number of VMs. 0 removes the limit.")
         private Integer vms;
 
@@ -225,7 +225,7 @@ final class DeploymentCommand {
         private String memory;
 
         @Override
-        Limits ask(ApiClient client) {
+        Limits fetch(ApiClient client) {
             return client.ask(Deployments.QUOTA, new Limits(vms, memory == null ? null : mib()), name);
         }
 
@@ -256,14 +256,14 @@ final class DeploymentCommand {
             mixinStandardHelpOptions = true,
             description = {"Remove a deployment with its VMs, their disks and its history.", "Volumes are kept."},
             footer = "stardust deployment rm --force shop")
-    static final class Remove extends OnOne<Named> {
+    static final class Remove extends SingleDeploymentCommand<Named> {
         @Option(
                 names = {"-f", "--force"},
                 description = "Also remove VMs that are running or whose host is lost.")
         private boolean force;
 
         @Override
-        Named ask(ApiClient client) {
+        Named fetch(ApiClient client) {
             return Jobs.result(client, Deployments.REMOVE, null, "force=" + force, name);
         }
 

@@ -24,8 +24,8 @@ import picocli.CommandLine.Parameters;
             "No new VMs are placed on the host until you run 'stardust node ready'."
         },
         footer = "stardust drain node-2 --watch")
-final class DrainCommand extends AskCommand<Drain> {
-    private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(500);
+final class DrainCommand extends ResultCommand<Drain> {
+    private static final long POLL_INTERVAL_NS = TimeUnit.MILLISECONDS.toNanos(500);
 
     @Parameters(paramLabel = "HOST", description = "Name of the host.")
     private String host;
@@ -43,7 +43,7 @@ final class DrainCommand extends AskCommand<Drain> {
     private boolean watch;
 
     @Override
-    Drain ask(ApiClient client) {
+    Drain fetch(ApiClient client) {
         Drain drain = client.ask(
                 Nodes.DRAIN, new Nodes.Deadline(deadline == null ? null : Units.seconds("--deadline", deadline)), host);
         Set<String> told = new HashSet<>();
@@ -56,10 +56,10 @@ final class DrainCommand extends AskCommand<Drain> {
                     .filter(told::add)
                     .forEach(CliContext.current().err()::println);
             requireProgress(drain);
-            LockSupport.parkNanos(LOOK_NS);
+            LockSupport.parkNanos(POLL_INTERVAL_NS);
             Drain before = drain;
             drain = client.ask(Nodes.DRAINING, null, host);
-            goneUnseen(before, drain)
+            movedBetweenPolls(before, drain)
                     .forEach(vm -> CliContext.current().err().println(Printable.of(vm + " has left the host")));
         }
         if (watch) {
@@ -90,7 +90,7 @@ final class DrainCommand extends AskCommand<Drain> {
     }
 
     /** Returns the VMs that migrated entirely between two polls, as small VMs do. */
-    static List<String> goneUnseen(Drain before, Drain now) {
+    static List<String> movedBetweenPolls(Drain before, Drain now) {
         Set<String> there = now.vms().stream().map(Leaving::name).collect(Collectors.toSet());
         return before.vms().stream()
                 .filter(vm -> !vm.state().equals("moving") && !there.contains(vm.name()))

@@ -24,7 +24,7 @@ import picocli.CommandLine.Spec;
         description = "Show cluster events and who caused them.",
         footer = {"stardust events --follow", "stardust events web"})
 final class EventsCommand implements Callable<Integer> {
-    private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(500);
+    private static final long POLL_INTERVAL_NS = TimeUnit.MILLISECONDS.toNanos(500);
 
     /** The number of events that each host returns unless all are requested. */
     private static final int LATEST = 100;
@@ -79,7 +79,7 @@ final class EventsCommand implements Callable<Integer> {
         all.sort(Comparator.comparing(event -> Instant.parse(event.time())));
         print(all.subList(Math.max(0, all.size() - tail), all.size()));
         while (follow && !spec.commandLine().getOut().checkError()) {
-            LockSupport.parkNanos(page.more() ? 0 : LOOK_NS);
+            LockSupport.parkNanos(page.more() ? 0 : POLL_INTERVAL_NS);
             page = ask(client, page.cursor());
             print(page.events());
         }

@@ -52,15 +52,15 @@ final class ExecCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         PrintWriter err = spec.commandLine().getErr();
-        return InGuest.guarded(err, () -> {
+        return GuestSessions.guarded(err, () -> {
             Map<String, Object> order = new LinkedHashMap<>();
-            order.put("command", detached ? GuestProgram.behind(command) : command);
+            order.put("command", detached ? GuestProgram.inBackground(command) : command);
             options.addTo(order);
             SessionClient session = new SessionClient(node.client(), vm);
             try (SignalTrap signals = new SignalTrap()) {
                 signals.to(session::signal);
-                return InGuest.code(
-                        InGuest.converse(
+                return GuestSessions.code(
+                        GuestSessions.runSession(
                                 session,
                                 order,
                                 options.terminal(),

@@ -53,7 +53,7 @@ final class GuestProgram implements AgentCommand.Program {
     }
 
     /** Wraps a command so that it starts in the background and the session ends as soon as it runs. */
-    static List<String> behind(List<String> command) {
+    static List<String> inBackground(List<String> command) {
         List<String> all = new ArrayList<>(List.of(ITSELF, "--behind"));
         all.addAll(command);
         return all;
@@ -106,7 +106,7 @@ final class GuestProgram implements AgentCommand.Program {
     @Override
     public void close() {
         if (!end.isDone()) {
-            session.leave(1);
+            session.detach(1);
         }
     }
 }

@@ -16,12 +16,12 @@ final class HostCommands {
             mixinStandardHelpOptions = true,
             description = "End a drain, so that the host accepts VMs again.",
             footer = "stardust node ready node-2")
-    static final class Ready extends AskCommand<Named> {
+    static final class Ready extends ResultCommand<Named> {
         @Parameters(paramLabel = "HOST", description = "Name of the host.")
         private String host;
 
         @Override
-        Named ask(ApiClient client) {
+        Named fetch(ApiClient client) {
             return client.ask(Nodes.READY, null, host);
         }
 
@@ -40,12 +40,12 @@ final class HostCommands {
                         + " move to other nodes first, and then it exits."
             },
             footer = "stardust node leave --node 10.0.0.2:7700")
-    static final class Leave extends AskCommand<Named> {
+    static final class Leave extends ResultCommand<Named> {
         @Parameters(arity = "0..1", hidden = true)
         private String host;
 
         @Override
-        Named ask(ApiClient client) {
+        Named fetch(ApiClient client) {
             if (host != null) {
                 throw new CliException(
                         CliException.USAGE,
@@ -67,7 +67,7 @@ final class HostCommands {
             mixinStandardHelpOptions = true,
             description = "Remove a permanently lost host from the cluster.",
             footer = "stardust node rm node-2")
-    static final class Remove extends AskCommand<Nodes.Removed> {
+    static final class Remove extends ResultCommand<Nodes.Removed> {
         @Parameters(paramLabel = "HOST", description = "Name of the host.")
         private String host;
 
@@ -77,7 +77,7 @@ final class HostCommands {
         private boolean force;
 
         @Override
-        Nodes.Removed ask(ApiClient client) {
+        Nodes.Removed fetch(ApiClient client) {
             return client.askWith("force=" + force, Nodes.REMOVE, null, host);
         }
 

@@ -38,12 +38,12 @@ import picocli.CommandLine.Spec;
         })
 final class ImageCommand {
     @Command(name = "ls", mixinStandardHelpOptions = true, description = "List images.", footer = "stardust image ls")
-    static final class Ls extends AskCommand<JsonNode> {
+    static final class Ls extends ResultCommand<JsonNode> {
         @Mixin
         private StoreOption store;
 
         @Override
-        JsonNode askHere() throws IOException {
+        JsonNode fetchLocally() throws IOException {
             return store.isGiven() ? listHere() : null;
         }
 
@@ -54,7 +54,7 @@ final class ImageCommand {
         }
 
         @Override
-        JsonNode ask(ApiClient client) {
+        JsonNode fetch(ApiClient client) {
             return client.tree(Images.LIST, null, "");
         }
 

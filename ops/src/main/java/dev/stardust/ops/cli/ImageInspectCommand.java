@@ -41,7 +41,7 @@ final class ImageInspectCommand implements Callable<Integer> {
     private NodeOptions node;
 
     @Mixin
-    private ImagePlace place;
+    private ImageLocation place;
 
     @Parameters(paramLabel = "FILE|IMAGE", description = "Name of an image, or path of a local ISO or kernel file.")
     private Path file;

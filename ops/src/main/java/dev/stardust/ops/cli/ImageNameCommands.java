@@ -67,20 +67,20 @@ final class ImageNameCommands {
                 "Lists the source file or reference and, for a container image, its build steps, newest" + " first."
             },
             footer = "stardust image history debian-12")
-    static final class History extends AskCommand<JsonNode> {
+    static final class History extends ResultCommand<JsonNode> {
         @Parameters(paramLabel = "IMAGE", description = "Name of the image.")
         private String image;
 
         @Mixin
-        private ImagePlace place;
+        private ImageLocation place;
 
         @Override
-        JsonNode askHere() throws IOException {
+        JsonNode fetchLocally() throws IOException {
             return place.isStore() ? place.inspectInStore(image) : null;
         }
 
         @Override
-        JsonNode ask(ApiClient client) {
+        JsonNode fetch(ApiClient client) {
             return client.tree(Images.INSPECT, null, "", image);
         }
 
@@ -117,7 +117,7 @@ final class ImageNameCommands {
             footer = "stardust image prune -a")
     static final class Prune implements Callable<Integer> {
         @Mixin
-        private ImagePlace place;
+        private ImageLocation place;
 
         @Mixin
         private NodeOptions node;
@@ -164,7 +164,7 @@ final class ImageNameCommands {
                                         : "Nothing was removed: pass -a to remove these images.");
                 return 0;
             }
-            if (!force && !Consent.isGiven("Remove them?")) {
+            if (!force && !Confirmation.isGiven("Remove them?")) {
                 CliContext.current().err().println("Nothing was removed.");
                 return 0;
             }

@@ -52,7 +52,7 @@ final class ImageRun {
         try (SignalTrap signals = new SignalTrap()) {
             signals.to(number -> stopped = 128 + number);
             try {
-                SessionClient.End end = InGuest.converse(
+                SessionClient.End end = GuestSessions.runSession(
                         session,
                         Map.of("stdin", input, "expected", true),
                         terminal,
@@ -95,7 +95,9 @@ final class ImageRun {
 
     /** Opens the session before the guest boots, so that no output is missed. */
     private void begin(Map<String, Object> order, SignalTrap signals) {
-        job = TypedWords.told(() -> client.post("/vms", vm)).path("job").asText();
+        job = RunErrors.withOptionNames(() -> client.post("/vms", vm))
+                .path("job")
+                .asText();
         while (true) {
             if (stopped >= 0) {
                 throw new StoppedException();
@@ -136,7 +138,7 @@ final class ImageRun {
         }
         int known = codeOfVm();
         // If the codes match, the error explains why the command did not start.
-        return known >= 0 && known != end.code() ? known : InGuest.code(end, err);
+        return known >= 0 && known != end.code() ? known : GuestSessions.code(end, err);
     }
 
     /** Returns the exit code of a command that exited before the session could attach. */

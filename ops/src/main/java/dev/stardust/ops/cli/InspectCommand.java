@@ -16,12 +16,12 @@ import picocli.CommandLine.Parameters;
         mixinStandardHelpOptions = true,
         description = "Show the configuration and status of a VM.",
         footer = {"stardust inspect web", "stardust inspect --format '{{.state}}' web"})
-final class InspectCommand extends AskCommand<JsonNode> {
+final class InspectCommand extends ResultCommand<JsonNode> {
     @Parameters(paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
     @Override
-    JsonNode ask(ApiClient client) {
+    JsonNode fetch(ApiClient client) {
         ObjectNode answer = (ObjectNode) client.tree(Vms.GET, null, "", vm);
         if (answer.path("state").asText().equals("running")) {
             try {

@@ -96,9 +96,9 @@ final class KernelCommand {
     }
 
     @Command(name = "ls", mixinStandardHelpOptions = true, description = "List kernels.", footer = "stardust kernel ls")
-    static final class Ls extends AskCommand<Kernel[]> {
+    static final class Ls extends ResultCommand<Kernel[]> {
         @Override
-        Kernel[] ask(ApiClient client) {
+        Kernel[] fetch(ApiClient client) {
             return client.ask(Images.KERNELS, null);
         }
 

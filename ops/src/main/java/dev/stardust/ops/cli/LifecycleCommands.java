@@ -58,7 +58,7 @@ final class LifecycleCommands {
         private static final Set<String> SHUTTING_DOWN = Set.of("running", "stopping", "outgoing");
 
         /** Seconds that a guest gets after its command has exited, to stop other processes and flush its disks. */
-        private static final int REST_S = 10;
+        private static final int SHUTDOWN_GRACE_S = 10;
 
         @Option(
                 names = {"-t", "--time", "--timeout"},
@@ -95,7 +95,7 @@ final class LifecycleCommands {
 
         final void stop(ApiClient client, String vm, JsonNode there) {
             if (there.path("ready").asBoolean()) {
-                shutDown(client, vm, timeS == null ? there.path("stopTimeoutS").asInt(REST_S) : timeS);
+                shutDown(client, vm, timeS == null ? there.path("stopTimeoutS").asInt(SHUTDOWN_GRACE_S) : timeS);
             } else if (timeS == null || timeS <= 0 || !pressed(client, vm)) {
                 client.ask(Vms.STOP, null, vm);
             }
@@ -106,7 +106,7 @@ final class LifecycleCommands {
             if (limitS > 0) {
                 try {
                     client.tree(Vms.SHUT_DOWN, null, Vms.TIME + "=" + limitS, vm);
-                    endsWithin(client, vm, limitS + REST_S);
+                    endsWithin(client, vm, limitS + SHUTDOWN_GRACE_S);
                 } catch (CliException e) {
                     // The agent has just gone away. Stop the VM like one without an agent.
                 }
@@ -185,7 +185,7 @@ final class LifecycleCommands {
             boolean revived = signal.matches(AT_ONCE)
                     && there.has("restart")
                     && there.path("reason").asText().contains(" follows after ");
-            if (RestStates.has(there.path("state").asText()) && !revived) {
+            if (StoppedStates.has(there.path("state").asText()) && !revived) {
                 throw new CliException(CliException.CONFLICT, "VM " + vm + " is not running");
             }
             // Stop the VM instead of signalling it, or its restart policy would start it again.

@@ -71,7 +71,7 @@ final class LogsCommand implements Callable<Integer> {
         while (true) {
             // Check the state before reading the log, so that the last output of a stopping VM is not missed.
             boolean over = follow
-                    && RestStates.has(
+                    && StoppedStates.has(
                             client.tree(Vms.GET, null, "", vm).path("state").asText());
             Guests.Log part = client.askWith("offset=" + offset, Guests.LOG, null, vm);
             byte[] bytes = part.data();

@@ -78,7 +78,7 @@ public final class Main {
             return CliException.USAGE;
         }
         CommandLine line = commandLine(args);
-        int code = line.execute(CommandWords.separated(line, args));
+        int code = line.execute(GuestCommandArguments.separated(line, args));
         line.getErr().flush();
         return line.getOut().checkError() && outputFails() && code == 0 ? CliException.INTERNAL : code;
     }
@@ -115,7 +115,9 @@ public final class Main {
             command.getErr().println("stardust: " + usageError(failure));
             command.getErr().flush();
             // Exit code 2 could be mistaken for the guest command's.
-            return WITH_CODES_OF_GUESTS.contains(command.getCommandName()) ? InGuest.OWN_FAILURE : CliException.USAGE;
+            return WITH_CODES_OF_GUESTS.contains(command.getCommandName())
+                    ? GuestSessions.OWN_FAILURE
+                    : CliException.USAGE;
         });
         return line;
     }
@@ -206,10 +208,10 @@ public final class Main {
         all.put("rm", LifecycleCommands.Remove.class);
         all.put("migrate", MigrateCommand.class);
         all.put("drain", DrainCommand.class);
-        all.put("rebalance", UpkeepCommands.Rebalance.class);
-        all.put("explain", UpkeepCommands.Explain.class);
+        all.put("rebalance", MaintenanceCommands.Rebalance.class);
+        all.put("explain", MaintenanceCommands.Explain.class);
         all.put("events", EventsCommand.class);
-        all.put("prune", UpkeepCommands.Prune.class);
+        all.put("prune", MaintenanceCommands.Prune.class);
         all.put("help", HelpCommand.class);
         all.put("generate-completion", CompletionCommand.class);
         return all;

@@ -80,7 +80,7 @@ final class MigrateCommand implements Callable<Integer> {
             return 0;
         }
         int[] shown = {0};
-        GoingRound going = new GoingRound(spec.commandLine().getErr());
+        RoundProgressPrinter going = new RoundProgressPrinter(spec.commandLine().getErr());
         Migration result = Interruption.noting(
                 "the migration continues in the background: cancel it with 'stardust migrate " + vm + " --cancel'",
                 () -> Jobs.run(

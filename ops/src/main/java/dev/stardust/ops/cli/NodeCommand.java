@@ -29,7 +29,7 @@ import picocli.CommandLine.Option;
             HostCommands.Ready.class,
             HostCommands.Leave.class,
             HostCommands.Remove.class,
-            UpkeepCommands.Label.class
+            MaintenanceCommands.Label.class
         })
 final class NodeCommand {
     @Command(
@@ -222,9 +222,9 @@ final class NodeCommand {
             mixinStandardHelpOptions = true,
             description = "List the hosts in the cluster.",
             footer = "stardust node ls")
-    static final class Ls extends AskCommand<Host[]> {
+    static final class Ls extends ResultCommand<Host[]> {
         @Override
-        Host[] ask(ApiClient client) {
+        Host[] fetch(ApiClient client) {
             return client.ask(Nodes.HOSTS, null);
         }
 
@@ -256,9 +256,9 @@ final class NodeCommand {
                 "Describes the node you connect to (see --node), including why a hypervisor is not usable."
             },
             footer = "stardust node inspect --node 10.0.0.2:7700")
-    static final class Inspect extends AskCommand<Inspected> {
+    static final class Inspect extends ResultCommand<Inspected> {
         @Override
-        Inspected ask(ApiClient client) {
+        Inspected fetch(ApiClient client) {
             Self node = client.ask(Nodes.SELF, null);
             return new Inspected(node, node.state().equals("member") ? client.ask(Nodes.MEMORY, null) : null);
         }

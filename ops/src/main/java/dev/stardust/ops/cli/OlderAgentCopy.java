@@ -47,7 +47,7 @@ final class OlderAgentCopy {
         Path file = CliContext.current().path(source);
         if (Files.isDirectory(file)) {
             requireRecursive(source);
-            new GuestFolder(client, vm, path).upload(file);
+            new GuestDirectory(client, vm, path).upload(file);
         } else {
             new GuestFile(client, vm, path.endsWith("/") ? path + file.getFileName() : path).upload(file);
         }
@@ -60,7 +60,7 @@ final class OlderAgentCopy {
         }
         Path file = CliContext.current().path(target);
         if (folder) {
-            new GuestFolder(client, vm, path).download(file);
+            new GuestDirectory(client, vm, path).download(file);
         } else {
             boolean into = Files.isDirectory(file);
             new GuestFile(client, vm, path)

@@ -15,7 +15,7 @@ import picocli.CommandLine.Parameters;
                     + " current state and keeps running."
         },
         footer = "stardust pack web -o web.smolmachine")
-final class PackCommand extends Packing {
+final class PackCommand extends PackAction {
     @Parameters(paramLabel = "VM|SNAPSHOT", description = "Name of a VM or a snapshot.")
     private String of;
 

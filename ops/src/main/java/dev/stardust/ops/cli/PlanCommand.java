@@ -16,7 +16,7 @@ import picocli.CommandLine.Parameters;
             "The plan is kept for one hour. Apply it with 'stardust deploy --plan ID'."
         },
         footer = "stardust plan shop.yaml")
-final class PlanCommand extends AskCommand<Plan> {
+final class PlanCommand extends ResultCommand<Plan> {
     @Mixin
     private FileOptions options;
 
@@ -24,9 +24,9 @@ final class PlanCommand extends AskCommand<Plan> {
     private Path file;
 
     @Override
-    Plan ask(ApiClient client) {
+    Plan fetch(ApiClient client) {
         return ApiClient.read(
-                DeployCommand.upload(client, file, SavedText.read(file), Deployments.KEEP_PLAN, options.query()),
+                DeployCommand.upload(client, file, TextFiles.read(file), Deployments.KEEP_PLAN, options.query()),
                 Plan.class);
     }
 

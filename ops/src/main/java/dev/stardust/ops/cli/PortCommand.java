@@ -12,7 +12,7 @@ import picocli.CommandLine.Parameters;
         mixinStandardHelpOptions = true,
         description = "List the published ports of a VM.",
         footer = {"stardust port web", "stardust port web 80"})
-final class PortCommand extends AskCommand<Port[]> {
+final class PortCommand extends ResultCommand<Port[]> {
     @Parameters(index = "0", paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
@@ -24,7 +24,7 @@ final class PortCommand extends AskCommand<Port[]> {
     private String wanted;
 
     @Override
-    Port[] ask(ApiClient client) {
+    Port[] fetch(ApiClient client) {
         Port[] all = ApiClient.read(client.tree(Vms.GET, null, "", vm).withArray("ports"), Port[].class);
         if (wanted == null) {
             return all;

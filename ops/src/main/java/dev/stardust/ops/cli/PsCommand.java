@@ -17,7 +17,7 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         description = "List VMs.",
         footer = {"stardust ps", "stardust ps -q --filter state=running"})
-final class PsCommand extends AskCommand<Vm[]> {
+final class PsCommand extends ResultCommand<Vm[]> {
     private static final Map<String, BiPredicate<Vm, String>> FILTERS = Map.of(
             "label",
             PsCommand::hasLabel,
@@ -47,7 +47,7 @@ final class PsCommand extends AskCommand<Vm[]> {
     }
 
     @Override
-    Vm[] ask(ApiClient client) {
+    Vm[] fetch(ApiClient client) {
         List<Predicate<Vm>> wanted = filters.stream().map(PsCommand::filter).toList();
         return Stream.of(client.ask(Vms.LIST, null))
                 .filter(vm -> wanted.stream().allMatch(one -> one.test(vm)))
@@ -69,7 +69,7 @@ final class PsCommand extends AskCommand<Vm[]> {
 
     /** Accepts Docker's state "exited" for every VM that is stopped, ended or failed. */
     private static boolean isIn(Vm vm, String state) {
-        return vm.state().equals(state) || (state.equals("exited") && RestStates.has(vm.state()));
+        return vm.state().equals(state) || (state.equals("exited") && StoppedStates.has(vm.state()));
     }
 
     private static boolean hasLabel(Vm vm, String text) {

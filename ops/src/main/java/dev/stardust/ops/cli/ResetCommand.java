@@ -15,7 +15,7 @@ import picocli.CommandLine.Parameters;
             "A snapshot of the current state is taken first, unless --forget is given."
         },
         footer = "stardust reset web")
-final class ResetCommand extends AskCommand<Restored> {
+final class ResetCommand extends ResultCommand<Restored> {
     @Parameters(paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
@@ -23,7 +23,7 @@ final class ResetCommand extends AskCommand<Restored> {
     private boolean forget;
 
     @Override
-    Restored ask(ApiClient client) {
+    Restored fetch(ApiClient client) {
         return Jobs.run(client, Snapshots.RESET, new Snapshots.Reset(forget), vm, state -> {}, vm);
     }
 

@@ -300,12 +300,12 @@ final class RunCommand implements Callable<Integer> {
 
         ofImage.addVolumesTo(vm);
         Consumer<ApiClient> start = client -> {
-            FolderHost.choose(client, vm);
+            HostDirectoryPlacement.choose(client, vm);
             print(bundle.run(client, word, vm, ofImage.secrets()));
         };
         if (alone || !node.isKnown()) {
-            bundle.look(word);
-            new PassingNode(spec.commandLine().getErr()).serve(start);
+            bundle.openLocally(word);
+            new EphemeralNode(spec.commandLine().getErr()).serve(start);
         } else {
             start.accept(node.client());
         }
@@ -318,7 +318,8 @@ final class RunCommand implements Callable<Integer> {
     }
 
     private Plan start(ApiClient client, Map<String, Object> vm) {
-        return TypedWords.told(() -> Jobs.run(client, Vms.RUN, ApiClient.JSON.valueToTree(vm), name, state -> {}));
+        return RunErrors.withOptionNames(
+                () -> Jobs.run(client, Vms.RUN, ApiClient.JSON.valueToTree(vm), name, state -> {}));
     }
 
     /** Saves the running VM as a base. */
@@ -366,7 +367,7 @@ final class RunCommand implements Callable<Integer> {
 
     private int runImage() {
         PrintWriter err = spec.commandLine().getErr();
-        return InGuest.guarded(err, () -> {
+        return GuestSessions.guarded(err, () -> {
             if (kernel != null
                     || initrd != null
                     || base != null
@@ -392,7 +393,7 @@ final class RunCommand implements Callable<Integer> {
             name = name != null ? name : ImageOptions.nameFor(image);
             vm.put("image", image);
             vm.put("name", name);
-            FolderHost.choose(client, vm);
+            HostDirectoryPlacement.choose(client, vm);
             if (!ofImage.detached()) {
                 return new ImageRun(client, vm, terminal, ofImage.command().interactive(), ofImage.removed(), err)
                         .run();

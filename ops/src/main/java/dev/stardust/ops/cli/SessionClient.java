@@ -22,7 +22,7 @@ final class SessionClient {
     private static final int PIECE_BYTES = 64 << 10;
 
     /** After this many signals that the command ignores, the next one closes the session. */
-    private static final int PATIENCE = 3;
+    private static final int MAX_FORWARDED_SIGNALS = 3;
 
     /** How long a command at a terminal may take to act on SIGTERM. An interactive shell ignores that signal. */
     private static final long TERMINAL_GRACE_S = 3;
@@ -46,7 +46,7 @@ final class SessionClient {
 
     /** A check that runs repeatedly until the command starts. It may throw a {@link CliException}. */
     interface Watch {
-        void look();
+        void check();
     }
 
     SessionClient(ApiClient client, String vm) {
@@ -130,13 +130,13 @@ final class SessionClient {
     /** Sends the buffered input in batches. */
     private void sendAll(Pieces pieces, BooleanSupplier leaves) throws IOException {
         try {
-            for (byte[] part = pieces.take(client.mostBytes());
+            for (byte[] part = pieces.take(client.maxPayloadBytes());
                     part != null && !over;
-                    part = pieces.take(client.mostBytes())) {
+                    part = pieces.take(client.maxPayloadBytes())) {
                 send(part);
             }
             if (leaves.getAsBoolean()) {
-                leave(0);
+                detach(0);
             } else if (!over) {
                 put(Input.END);
             }
@@ -174,15 +174,15 @@ final class SessionClient {
      */
     void signal(int number) {
         interrupts++;
-        if (!started || number == SignalTrap.HANG_UP || interrupts > PATIENCE) {
-            leave(128 + number);
+        if (!started || number == SignalTrap.HANG_UP || interrupts > MAX_FORWARDED_SIGNALS) {
+            detach(128 + number);
         } else {
             quietly(Input.ofSignal(number));
             if (atTerminal && number == SignalTrap.TERMINATE) {
                 CompletableFuture.delayedExecutor(TERMINAL_GRACE_S, TimeUnit.SECONDS)
                         .execute(() -> {
                             if (!over) {
-                                leave(128 + number);
+                                detach(128 + number);
                             }
                         });
             }
@@ -190,7 +190,7 @@ final class SessionClient {
     }
 
     /** Closes the session. This kills an exec command, but a VM's main command keeps running. */
-    void leave(int code) {
+    void detach(int code) {
         left = code;
         quietly(Input.LEAVE);
     }
@@ -219,13 +219,13 @@ final class SessionClient {
                     return new End(part.code(), part.error());
                 }
                 if (!started) {
-                    watch.look();
+                    watch.check();
                 }
             }
             return new End(left, "");
         } catch (IOException | RuntimeException e) {
             over = true;
-            leave(1);
+            detach(1);
             throw e;
         } finally {
             over = true;

@@ -47,7 +47,7 @@ final class SnapshotCommand {
                 "A running VM keeps running. For a stopped VM, only the disks are saved."
             },
             footer = "stardust snapshot create web --name before-upgrade")
-    static final class Create extends AskCommand<Snapshot> {
+    static final class Create extends ResultCommand<Snapshot> {
         @Parameters(paramLabel = "VM", description = "Name of the VM.")
         private String vm;
 
@@ -87,7 +87,7 @@ final class SnapshotCommand {
         private CommandSpec spec;
 
         @Override
-        Snapshot ask(ApiClient client) {
+        Snapshot fetch(ApiClient client) {
             Snapshot made = Jobs.run(
                     client,
                     Snapshots.CREATE,
@@ -115,7 +115,7 @@ final class SnapshotCommand {
             mixinStandardHelpOptions = true,
             description = "List snapshots as a tree, each below its parent.",
             footer = "stardust snapshot ls web")
-    static final class Ls extends AskCommand<Snapshot[]> {
+    static final class Ls extends ResultCommand<Snapshot[]> {
         @Parameters(
                 paramLabel = "VM",
                 arity = "0..1",
@@ -123,7 +123,7 @@ final class SnapshotCommand {
         private String vm;
 
         @Override
-        Snapshot[] ask(ApiClient client) {
+        Snapshot[] fetch(ApiClient client) {
             return of(client, vm);
         }
 
@@ -190,12 +190,12 @@ final class SnapshotCommand {
             mixinStandardHelpOptions = true,
             description = "Show a snapshot and its VM's configuration as JSON.",
             footer = "stardust snapshot inspect before-upgrade")
-    static final class Inspect extends AskCommand<Inspected> {
+    static final class Inspect extends ResultCommand<Inspected> {
         @Parameters(paramLabel = "SNAPSHOT", description = "Name of the snapshot.")
         private String snapshot;
 
         @Override
-        Inspected ask(ApiClient client) {
+        Inspected fetch(ApiClient client) {
             return client.ask(Snapshots.INSPECT, null, snapshot);
         }
 
@@ -213,7 +213,7 @@ final class SnapshotCommand {
                 "A snapshot of the current state is taken first, unless --forget is given."
             },
             footer = "stardust snapshot restore web before-upgrade")
-    static final class Restore extends AskCommand<Restored> {
+    static final class Restore extends ResultCommand<Restored> {
         @Parameters(index = "0", paramLabel = "VM", description = "Name of the VM.")
         private String vm;
 
@@ -224,7 +224,7 @@ final class SnapshotCommand {
         private boolean forget;
 
         @Override
-        Restored ask(ApiClient client) {
+        Restored fetch(ApiClient client) {
             return Jobs.run(client, Snapshots.RESTORE, new Snapshots.Restore(snapshot, forget), vm, state -> {}, vm);
         }
 
@@ -242,14 +242,14 @@ final class SnapshotCommand {
     }
 
     /** Changes each of the named snapshots and prints the names. */
-    private abstract static class ForEach extends AskCommand<Named[]> {
+    private abstract static class ForEach extends ResultCommand<Named[]> {
         @Parameters(paramLabel = "SNAPSHOT", arity = "1..*", description = "Names of the snapshots.")
         private List<String> snapshots;
 
         abstract Named change(ApiClient client, String snapshot);
 
         @Override
-        final Named[] ask(ApiClient client) {
+        final Named[] fetch(ApiClient client) {
             return loop.collect(snapshots, name -> change(client, name)).toArray(Named[]::new);
         }
 

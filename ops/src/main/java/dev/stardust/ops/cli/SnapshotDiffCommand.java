@@ -16,7 +16,7 @@ import picocli.CommandLine.Parameters;
             "Files are marked as added (A), changed (C) or deleted (D)."
         },
         footer = "stardust snapshot diff before-upgrade")
-final class SnapshotDiffCommand extends AskCommand<Snapshots.Diff> {
+final class SnapshotDiffCommand extends ResultCommand<Snapshots.Diff> {
     @Parameters(index = "0", paramLabel = "SNAPSHOT", description = "Name of the snapshot.")
     private String snapshot;
 
@@ -28,7 +28,7 @@ final class SnapshotDiffCommand extends AskCommand<Snapshots.Diff> {
     private String later;
 
     @Override
-    Snapshots.Diff ask(ApiClient client) {
+    Snapshots.Diff fetch(ApiClient client) {
         return Jobs.run(client, Snapshots.DIFF, new Snapshots.Compared(later), snapshot, state -> {}, snapshot);
     }
 

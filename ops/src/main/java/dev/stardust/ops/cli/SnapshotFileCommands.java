@@ -21,7 +21,7 @@ final class SnapshotFileCommands {
             mixinStandardHelpOptions = true,
             description = "Save a snapshot as a bundle, like 'stardust pack'.",
             footer = "stardust snapshot export before-upgrade web.smolmachine")
-    static final class Export extends Packing {
+    static final class Export extends PackAction {
         @Parameters(index = "0", paramLabel = "SNAPSHOT", description = "Name of the snapshot.")
         private String snapshot;
 
@@ -42,7 +42,7 @@ final class SnapshotFileCommands {
                 "Start VMs from the snapshot with 'stardust run --from' or 'stardust clone'."
             },
             footer = "stardust snapshot import --name golden web.smolmachine")
-    static final class Import extends AskCommand<Named> {
+    static final class Import extends ResultCommand<Named> {
         @Mixin
         private BundleRun bundle;
 
@@ -62,8 +62,8 @@ final class SnapshotFileCommands {
         private Map<String, String> secrets = Map.of();
 
         @Override
-        Named ask(ApiClient client) {
-            return new Named(bundle.keep(client, file, name, secrets));
+        Named fetch(ApiClient client) {
+            return new Named(bundle.importAsSnapshot(client, file, name, secrets));
         }
 
         @Override

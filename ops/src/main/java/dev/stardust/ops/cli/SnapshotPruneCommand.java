@@ -26,7 +26,7 @@ import picocli.CommandLine.Spec;
                     + " same name are kept."
         },
         footer = "stardust snapshot prune web --keep-last 5")
-final class SnapshotPruneCommand extends AskCommand<Named[]> {
+final class SnapshotPruneCommand extends ResultCommand<Named[]> {
     @Parameters(paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
@@ -90,7 +90,7 @@ final class SnapshotPruneCommand extends AskCommand<Named[]> {
     }
 
     @Override
-    Named[] ask(ApiClient client) {
+    Named[] fetch(ApiClient client) {
         if (keep < 0) {
             throw new CliException(CliException.USAGE, "--keep-last must be 0 or more, not " + keep);
         }

@@ -37,10 +37,10 @@ final class TopCommand implements Callable<Integer> {
         List<String> command = new ArrayList<>(List.of("ps"));
         command.addAll(options);
         SessionClient session = new SessionClient(node.client(), vm);
-        return InGuest.guarded(
+        return GuestSessions.guarded(
                 spec.commandLine().getErr(),
-                () -> InGuest.code(
-                        InGuest.converse(
+                () -> GuestSessions.code(
+                        GuestSessions.runSession(
                                 session, Map.of("command", command), false, false, false, session::begin, () -> {}),
                         spec.commandLine().getErr()));
     }

@@ -24,7 +24,7 @@ import java.util.function.Function;
 final class Upload {
     private static final int PART_BYTES = 1 << 20;
     private static final byte[] ZEROS = new byte[PART_BYTES];
-    private static final long PATIENCE_S = 60;
+    private static final long RETRY_TIMEOUT_S = 60;
     private static final long PAUSE_MS = 500;
 
     private final ApiClient client;
@@ -32,7 +32,7 @@ final class Upload {
     private final String label;
 
     /** True for input that cannot be resumed. Its upload is deleted if the import fails. */
-    private final boolean passing;
+    private final boolean singleUse;
 
     private String id;
     private String there;
@@ -41,7 +41,7 @@ final class Upload {
         this.client = client;
         this.file = file;
         this.label = label;
-        this.passing = passing;
+        this.singleUse = passing;
     }
 
     /**
@@ -81,7 +81,7 @@ final class Upload {
             }
             return upload.used(use);
         } catch (IOException e) {
-            upload.giveUp();
+            upload.discard();
             throw new CliException(CliException.REFUSED, "cannot read " + file + ": " + e.getMessage());
         }
     }
@@ -111,7 +111,7 @@ final class Upload {
         try {
             return upload.used(in, image, use);
         } catch (IOException e) {
-            upload.giveUp();
+            upload.discard();
             throw new CliException(CliException.REFUSED, "cannot read standard input: " + e.getMessage());
         }
     }
@@ -127,13 +127,13 @@ final class Upload {
         try {
             return use.apply(there);
         } catch (CliException e) {
-            giveUp();
+            discard();
             throw id == null ? e : new CliException(e.exitCode(), e.getMessage().replace(there, file));
         }
     }
 
-    private void giveUp() {
-        if (id != null && passing) {
+    private void discard() {
+        if (id != null && singleUse) {
             try {
                 client.ask(Uploads.REMOVE, null, id);
             } catch (CliException e) {
@@ -232,24 +232,24 @@ final class Upload {
     private void put(long at, byte[] part, int length) {
         if (!Arrays.equals(part, 0, length, ZEROS, 0, length)) {
             byte[] bytes = length == part.length ? part : Arrays.copyOf(part, length);
-            patiently(() -> client.askWith("offset=" + at, Uploads.PUT, bytes, id));
+            withRetries(() -> client.askWith("offset=" + at, Uploads.PUT, bytes, id));
         }
     }
 
     private void end(long size) {
-        patiently(() -> client.askWith("size=" + size, Uploads.END, null, id));
+        withRetries(() -> client.askWith("size=" + size, Uploads.END, null, id));
     }
 
     /** Retries a step after connection failures, so that an upload survives a node restart or a short outage. */
-    private void patiently(Runnable step) {
+    private void withRetries(Runnable step) {
         long since = System.nanoTime();
         while (true) {
             try {
                 step.run();
                 return;
             } catch (CliException e) {
-                if (!e.isOfConnection() || System.nanoTime() - since > TimeUnit.SECONDS.toNanos(PATIENCE_S)) {
-                    throw e.isOfConnection() && !passing
+                if (!e.isConnectionFailure() || System.nanoTime() - since > TimeUnit.SECONDS.toNanos(RETRY_TIMEOUT_S)) {
+                    throw e.isConnectionFailure() && !singleUse
                             ? new CliException(
                                     e.exitCode(), e.getMessage() + "; run the same command again to resume the upload")
                             : e;

@@ -29,7 +29,7 @@ final class ValidateCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        DeployCommand.upload(node.client(), file, SavedText.read(file), Deployments.VALIDATE, "");
+        DeployCommand.upload(node.client(), file, TextFiles.read(file), Deployments.VALIDATE, "");
         spec.commandLine().getOut().println(file + ": ok");
         spec.commandLine().getOut().flush();
         return 0;

@@ -199,7 +199,7 @@ final class VolumeCommand {
             mixinStandardHelpOptions = true,
             description = "Take a snapshot of a cluster volume, even while it is in use.",
             footer = "stardust volume snapshot data --name nightly")
-    static final class Snapshot extends AskCommand<Volumes.Moment> {
+    static final class Snapshot extends ResultCommand<Volumes.Moment> {
         @Parameters(paramLabel = "VOLUME", description = "Name of the volume.")
         private String volume;
 
@@ -210,7 +210,7 @@ final class VolumeCommand {
         private String name;
 
         @Override
-        Volumes.Moment ask(ApiClient client) {
+        Volumes.Moment fetch(ApiClient client) {
             return Jobs.run(client, Volumes.SNAPSHOT, new Volumes.Keep(name), volume, state -> {}, volume);
         }
 
@@ -225,7 +225,7 @@ final class VolumeCommand {
             mixinStandardHelpOptions = true,
             description = "Create a cluster volume from a directory, tar archive or ext4 image.",
             footer = "stardust volume import site ./public")
-    static final class Import extends AskCommand<Volumes.Volume> {
+    static final class Import extends ResultCommand<Volumes.Volume> {
         @Parameters(index = "0", paramLabel = "NAME", description = "Name of the new volume.")
         private String name;
 
@@ -250,7 +250,7 @@ final class VolumeCommand {
         private String host;
 
         @Override
-        Volumes.Volume ask(ApiClient client) {
+        Volumes.Volume fetch(ApiClient client) {
             Function<String, Volumes.Volume> use = path ->
                     Jobs.run(client, Volumes.IMPORT, new Volumes.FromFile(path, size, host), name, state -> {}, name);
             if (file.toString().equals("-")) {

@@ -23,7 +23,7 @@ final class VolumeDataCommands {
     private VolumeDataCommands() {}
 
     /** Base class for commands that act on a byte range of a volume. */
-    abstract static class OfRange extends VolumeAction {
+    abstract static class RangeAction extends VolumeAction {
         @Option(
                 names = "--offset",
                 paramLabel = "BYTES",
@@ -60,7 +60,7 @@ final class VolumeDataCommands {
             mixinStandardHelpOptions = true,
             description = "Write bytes of a volume in a local chunk store to standard output.",
             footer = "stardust volume read --store ./store data --offset 1MiB --length 4KiB")
-    static final class Read extends OfRange {
+    static final class Read extends RangeAction {
         @Override
         void act(LayeredVolume volume, long bytes) throws IOException {
             OutputStream to = new BufferedOutputStream(CliContext.current().out());
@@ -74,7 +74,7 @@ final class VolumeDataCommands {
             mixinStandardHelpOptions = true,
             description = "Zero a range of a volume in a local chunk store and free its space.",
             footer = "stardust volume discard --store ./store data --offset 1GiB --length 512MiB")
-    static final class Discard extends OfRange {
+    static final class Discard extends RangeAction {
         @Override
         void act(LayeredVolume volume, long bytes) throws IOException {
             volume.zero(offset, bytes);

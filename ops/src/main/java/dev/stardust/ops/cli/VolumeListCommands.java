@@ -35,7 +35,7 @@ final class VolumeListCommands {
     }
 
     /** Base class for commands that use a local chunk store if one is given, else the cluster. */
-    abstract static class OfBoth extends AskCommand<JsonNode> {
+    abstract static class StoreOrClusterCommand extends ResultCommand<JsonNode> {
         @Mixin
         private StoreOption store;
 
@@ -43,7 +43,7 @@ final class VolumeListCommands {
         abstract JsonNode here(LocalStore local) throws IOException;
 
         @Override
-        final JsonNode askHere() throws IOException {
+        final JsonNode fetchLocally() throws IOException {
             if (!store.isGiven()) {
                 return null;
             }
@@ -58,7 +58,7 @@ final class VolumeListCommands {
             mixinStandardHelpOptions = true,
             description = {"Create a volume.", "Only written data uses space, whatever the volume's size."},
             footer = "stardust volume create data --size 20GiB")
-    static final class Create extends OfBoth {
+    static final class Create extends StoreOrClusterCommand {
         @Parameters(paramLabel = "NAME", description = "Name of the new volume.")
         private String name;
 
@@ -104,7 +104,7 @@ final class VolumeListCommands {
         }
 
         @Override
-        JsonNode ask(ApiClient client) {
+        JsonNode fetch(ApiClient client) {
             if (image != null) {
                 throw new CliException(CliException.USAGE, "--image requires --store");
             }
@@ -136,7 +136,7 @@ final class VolumeListCommands {
                         + " data each volume has written."
             },
             footer = "stardust volume ls")
-    static final class Ls extends OfBoth {
+    static final class Ls extends StoreOrClusterCommand {
         @Option(names = "--snapshots", description = "List volume snapshots instead of volumes.")
         private boolean snapshots;
 
@@ -152,7 +152,7 @@ final class VolumeListCommands {
         }
 
         @Override
-        JsonNode ask(ApiClient client) {
+        JsonNode fetch(ApiClient client) {
             return snapshots ? client.tree(Volumes.SNAPSHOTS, null, "") : client.tree(Volumes.LIST, null, "");
         }
 
@@ -217,7 +217,7 @@ final class VolumeListCommands {
             mixinStandardHelpOptions = true,
             description = "Show volumes as JSON.",
             footer = "stardust volume inspect data")
-    static final class Inspect extends OfBoth {
+    static final class Inspect extends StoreOrClusterCommand {
         @Parameters(arity = "1..*", paramLabel = "NAME", description = "Volumes to show.")
         private List<String> names;
 
@@ -228,7 +228,7 @@ final class VolumeListCommands {
         }
 
         @Override
-        JsonNode ask(ApiClient client) {
+        JsonNode fetch(ApiClient client) {
             return ApiClient.JSON
                     .createArrayNode()
                     .addAll(loop.collect(names, name -> client.tree(Volumes.GET, null, "", name)));
@@ -248,7 +248,7 @@ final class VolumeListCommands {
                 "In a local chunk store, run 'stardust image gc' afterwards to free the space."
             },
             footer = "stardust volume rm data")
-    static final class Remove extends OfBoth {
+    static final class Remove extends StoreOrClusterCommand {
         @Parameters(
                 arity = "1..*",
                 paramLabel = "NAME",
@@ -264,7 +264,7 @@ final class VolumeListCommands {
         }
 
         @Override
-        JsonNode ask(ApiClient client) {
+        JsonNode fetch(ApiClient client) {
             return ApiClient.JSON.valueToTree(loop.collect(names, name -> {
                 client.ask(Volumes.REMOVE, null, name);
                 return new Named(name);

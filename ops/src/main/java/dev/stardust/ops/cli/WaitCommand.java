@@ -42,9 +42,9 @@ final class WaitCommand implements Callable<Integer> {
     private static int codeOf(ApiClient client, String vm) throws IOException {
         JsonNode there = client.tree(Vms.GET, null, "", vm);
         int seen = UNKNOWN;
-        while (!RestStates.has(there.path("state").asText())) {
+        while (!StoppedStates.has(there.path("state").asText())) {
             if (seen == UNKNOWN && there.path("ready").asBoolean() && there.has("command")) {
-                seen = lookOn(client, vm);
+                seen = attachForExitCode(client, vm);
             }
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(POLL_MS));
             try {
@@ -58,13 +58,13 @@ final class WaitCommand implements Callable<Integer> {
             }
         }
         boolean failed = there.path("state").asText().equals("failed");
-        return there.path("exitCode").asInt(seen != UNKNOWN ? seen : failed ? InGuest.OWN_FAILURE : 0);
+        return there.path("exitCode").asInt(seen != UNKNOWN ? seen : failed ? GuestSessions.OWN_FAILURE : 0);
     }
 
     /**
      * Attaches to the VM's command and returns its exit code, or UNKNOWN if the session breaks, as during a migration.
      */
-    private static int lookOn(ApiClient client, String vm) throws IOException {
+    private static int attachForExitCode(ApiClient client, String vm) throws IOException {
         SessionClient session = new SessionClient(client, vm);
         try {
             session.begin(Map.of("stdin", false));

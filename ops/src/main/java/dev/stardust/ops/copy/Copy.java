@@ -86,12 +86,12 @@ public final class Copy {
             ArchiveEntry there = target.place();
             root = there == null
                     ? (kept.isEmpty() ? "." : kept).getBytes(StandardCharsets.UTF_8)
-                    : Place.of(first, kept, typed, there, parents);
+                    : Destination.of(first, kept, typed, there, parents);
             for (; record.type() != ArchiveRecord.END; record = source.next()) {
                 take(record);
-                requireGoingOn();
+                requireNotCancelled();
             }
-            requireGoingOn();
+            requireNotCancelled();
             give(record);
         } catch (IOException e) {
             undo(e);
@@ -101,7 +101,7 @@ public final class Copy {
         source.finish();
     }
 
-    private void requireGoingOn() throws CopyException {
+    private void requireNotCancelled() throws CopyException {
         if (stopped) {
             throw new CopyException("the copy was interrupted");
         }
@@ -170,7 +170,7 @@ public final class Copy {
             inFile = same == null;
         } else if (!entry.isLink()) {
             skipping = true;
-            skipped.accept("skipping " + new String(Place.joined(root, entry.path()), StandardCharsets.UTF_8)
+            skipped.accept("skipping " + new String(Destination.joined(root, entry.path()), StandardCharsets.UTF_8)
                     + ": it is a device, a socket or a pipe");
             return;
         }
@@ -181,7 +181,7 @@ public final class Copy {
 
     private byte[] placed(byte[] path) {
         boolean top = root.length == 1 && root[0] == '/' && path.length > 0;
-        return top ? path : Place.joined(root, path);
+        return top ? path : Destination.joined(root, path);
     }
 
     private void requireInFolder(String path) throws IOException {

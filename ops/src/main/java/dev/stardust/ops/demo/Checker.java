@@ -53,11 +53,11 @@ public final class Checker {
         claims.add(oneGuestEach());
         claims.add(working(before, after));
         claims.add(checksRight(after));
-        claims.add(migratedGoesOn(after));
+        claims.add(migratedKeptCounting(after));
         claims.add(migratedDiskKept(after));
         claims.add(sourceIsClean());
         claims.add(guestsOutlivedTheirNode());
-        claims.add(nodeTookGuestsUp());
+        claims.add(nodeReattached());
         claims.add(lostAreGone());
         claims.add(lostAreReported());
         return claims;
@@ -156,7 +156,7 @@ public final class Checker {
                 "the guests' own checks of memory and disk find no error", wrong, blocks + " disk blocks verified");
     }
 
-    private Claim migratedGoesOn(Map<String, Heartbeat> after) {
+    private Claim migratedKeptCounting(Map<String, Heartbeat> after) {
         String vm = expected.migrated();
         List<String> wrong = new ArrayList<>();
         List<Heartbeat> all = log(vm).heartbeats();
@@ -223,7 +223,7 @@ public final class Checker {
                 expected.heartbeatsBeforeNodeKill() + " -> " + expected.heartbeatsAtNodeReturn());
     }
 
-    private Claim nodeTookGuestsUp() {
+    private Claim nodeReattached() {
         List<String> wrong = new ArrayList<>();
         Map<String, JsonNode> ps = ps();
         expected.running().forEach((vm, host) -> {

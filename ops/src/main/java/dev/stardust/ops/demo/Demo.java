@@ -88,7 +88,7 @@ public final class Demo {
         } finally {
             if (keep && cluster != null) {
                 Runtime.getRuntime().removeShutdownHook(cleaner);
-                tellHowToGoOn();
+                printKeptCluster();
             }
         }
         return ok ? 0 : EXIT_FAILED;
@@ -112,7 +112,7 @@ public final class Demo {
         cluster.form(START_TIMEOUT_MS);
         ApiClient api = cluster.client(cluster.members().get(0));
         for (JsonNode host : api.get("/nodes")) {
-            steps.say(host.path("name").asText() + "  " + host.path("state").asText() + "  "
+            steps.print(host.path("name").asText() + "  " + host.path("state").asText() + "  "
                     + host.path("role").asText() + "  " + host.path("address").asText());
         }
 
@@ -124,7 +124,7 @@ public final class Demo {
                 + " the hosts");
         JsonNode imported = Jobs.await(
                 api, api.post("/images", Map.of("name", "debian", "path", image.toString())), "import", state -> {});
-        steps.say(String.format(
+        steps.print(String.format(
                 Locale.ROOT,
                 "%s in %d chunks, %s stored, sha256 %s",
                 Units.bytes(imported.path("sizeBytes").asLong()),
@@ -142,13 +142,13 @@ public final class Demo {
                 "deploy",
                 state -> {});
         Map<String, String> placed = placements(api);
-        steps.say("waiting until every guest has read its whole disk and started its workload");
+        steps.print("waiting until every guest has read its whole disk and started its workload");
         placed.forEach((vm, host) -> LocalCluster.await(
                 vm + " is running and has checked its disk",
                 GUEST_TIMEOUT_MS,
                 () -> log(host, vm).last().map(h -> h.diskChecked() > 0).orElse(false)));
         printPs(api);
-        steps.say("hypervisor used for these VMs and the figures below: "
+        steps.print("hypervisor used for these VMs and the figures below: "
                 + String.join(
                         ", ",
                         vms(api).values().stream()
@@ -177,7 +177,7 @@ public final class Demo {
                 .mapToLong(Heartbeat::gapUs)
                 .max()
                 .orElse(0);
-        steps.say(String.format(Locale.ROOT, "downtime as the guest saw it: %.1f ms", gapUs / 1000.0));
+        steps.print(String.format(Locale.ROOT, "downtime as the guest saw it: %.1f ms", gapUs / 1000.0));
 
         Map<String, String> now = placements(api);
         String restarted = to;
@@ -265,7 +265,7 @@ public final class Demo {
             JsonNode rounds = state.path("result").path("rounds");
             for (; shown[0] < rounds.size(); shown[0]++) {
                 JsonNode r = rounds.get(shown[0]);
-                steps.say(String.format(
+                steps.print(String.format(
                         Locale.ROOT,
                         "round %-3s %6d pages, %9s sent; saved: zero %d, base %d, dedup %d; disk blocks %d; %d ms",
                         r.path("final").asBoolean() ? "end" : r.path("round").asText(),
@@ -278,7 +278,7 @@ public final class Demo {
                         r.path("ms").asLong()));
             }
         });
-        steps.say(String.format(
+        steps.print(String.format(
                 Locale.ROOT,
                 "%d ms in total, %s sent",
                 result.path("totalMs").asLong(),
@@ -317,13 +317,13 @@ public final class Demo {
         long offset = readLog(api, vm, 0, unshown);
         int end = unshown.lastIndexOf("\n") + 1;
         List<String> lines = unshown.substring(0, end).lines().toList();
-        lines.subList(Math.max(0, lines.size() - LOG_TAIL), lines.size()).forEach(steps::say);
+        lines.subList(Math.max(0, lines.size() - LOG_TAIL), lines.size()).forEach(steps::print);
         unshown.delete(0, end);
         for (int looked = 0; looked < LOG_LOOKS; looked++) {
             Thread.sleep(LOG_POLL_MS);
             offset = readLog(api, vm, offset, unshown);
             end = unshown.lastIndexOf("\n") + 1;
-            unshown.substring(0, end).lines().forEach(steps::say);
+            unshown.substring(0, end).lines().forEach(steps::print);
             unshown.delete(0, end);
         }
     }
@@ -352,7 +352,7 @@ public final class Demo {
                         vm.path("reason").asText()));
     }
 
-    private void tellHowToGoOn() {
+    private void printKeptCluster() {
         out.println("\nThe cluster with the test guests is still running. To inspect it:");
         Member member = cluster.members().get(0);
         out.println("  export STARDUST_NODE=" + member.address() + ":" + member.portBase() + " STARDUST_TOKEN_FILE="
@@ -374,7 +374,7 @@ public final class Demo {
     }
 
     private Path sampleOf(Path image) throws IOException {
-        steps.say("emulated guests would need minutes to hash the whole image, so they get " + EMULATED_MIB
+        steps.print("emulated guests would need minutes to hash the whole image, so they get " + EMULATED_MIB
                 + " MiB of it");
         return writeSample(image, EMULATED_MIB, cluster.folder().resolve("disk.raw"));
     }

@@ -61,7 +61,7 @@ public final class LinuxShow {
     /** The guest's disk check: how many records it wrote, and how many it read back incorrectly. */
     private record Check(long records, long wrong) {
         static Check ask() throws IOException {
-            String[] words = Visitor.get(SERVER_ADDRESS, "/check").strip().split(" ");
+            String[] words = PageClient.get(SERVER_ADDRESS, "/check").strip().split(" ");
             return new Check(Long.parseLong(words[0]), Long.parseLong(words[1]));
         }
     }
@@ -114,7 +114,7 @@ public final class LinuxShow {
         steps.begin("Linux: starting three nodes with a bridge in a network namespace of their own");
         cluster.form(START_TIMEOUT_MS);
         for (JsonNode node : api.get("/nodes")) {
-            steps.say(node.path("name").asText() + " can use "
+            steps.print(node.path("name").asText() + " can use "
                     + node.path("hypervisors").asText());
         }
     }
@@ -134,7 +134,7 @@ public final class LinuxShow {
                 api.post("/images", Map.of("name", "busybox", "path", image.toString(), "boot", boot)),
                 "",
                 s -> {});
-        steps.say(Units.bytes(imported.path("sizeBytes").asLong()) + " in "
+        steps.print(Units.bytes(imported.path("sizeBytes").asLong()) + " in "
                 + imported.path("chunks").asLong() + " chunks, "
                 + Units.bytes(imported.path("storedBytes").asLong()) + " stored");
     }
@@ -145,11 +145,12 @@ public final class LinuxShow {
         deploy(DEPLOYMENT);
         deploy(NATIVE_DEPLOYMENT);
         LocalCluster.await("six Linux VMs are ready", GUEST_TIMEOUT_MS, () -> ready().size() == VMS);
-        steps.say(String.format(Locale.ROOT, "all six are ready after %.1f s", (System.nanoTime() - startedNs) / 1e9));
+        steps.print(
+                String.format(Locale.ROOT, "all six are ready after %.1f s", (System.nanoTime() - startedNs) / 1e9));
         LocalCluster.await(
                 "the test guests are running", GUEST_TIMEOUT_MS, () -> natives().size() == NATIVE);
         for (JsonNode vm : api.get("/vms")) {
-            steps.say(String.format(
+            steps.print(String.format(
                     Locale.ROOT,
                     "%-9s %-9s %-9s on %s",
                     vm.path("name").asText(),
@@ -180,7 +181,7 @@ public final class LinuxShow {
         before = Check.ask();
         long startedNs = System.nanoTime();
         double[] gapsMs = new double[moves];
-        Visitor visitor = new Visitor(SERVER_ADDRESS, "/page", page());
+        PageClient visitor = new PageClient(SERVER_ADDRESS, "/page", page());
         try (visitor) {
             for (int move = 0; move < moves; move++) {
                 visitor.takeLongestGapMs();
@@ -193,7 +194,7 @@ public final class LinuxShow {
                         GUEST_TIMEOUT_MS,
                         () -> visitor.answered() > then || !visitor.failures().isEmpty());
                 gapsMs[move] = visitor.takeLongestGapMs();
-                steps.say(String.format(
+                steps.print(String.format(
                         Locale.ROOT,
                         "%2d to %s: %5d ms, %9s sent; longest gap between responses %4.0f ms",
                         move + 1,
@@ -217,7 +218,7 @@ public final class LinuxShow {
             }
         });
         Arrays.sort(gapsMs);
-        steps.say(String.format(
+        steps.print(String.format(
                 Locale.ROOT,
                 "%d migrations in %.0f s, %d requests answered; longest gap per migration: median %.0f ms,"
                         + " maximum %.0f ms",

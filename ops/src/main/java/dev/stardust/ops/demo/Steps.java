@@ -24,7 +24,7 @@ final class Steps {
         out.printf(Locale.ROOT, "%n[%d/%d] %s%n", number, total, what);
     }
 
-    void say(String text) {
+    void print(String text) {
         out.println("      " + text);
     }
 

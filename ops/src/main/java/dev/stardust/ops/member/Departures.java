@@ -92,17 +92,17 @@ public record Departures(Member member) {
         for (IncompleteHost incomplete :
                 IncompleteHost.all(picture, member.registry().peers())) {
             if (incomplete.name().equals(name) || incomplete.id().equals(name)) {
-                done(incomplete.remove(member.catalog(), member.registry()));
+                await(incomplete.remove(member.catalog(), member.registry()));
                 return Held.on(picture, incomplete.id());
             }
         }
         String host = picture.hostNamed(name);
-        requireAway(picture, host);
+        requireDown(picture, host);
         picture.requireUpgraded();
         Held lost = Held.on(picture, host).withoutCopies(picture);
         if (!force && picture.find(Kind.REMOVED, host).isEmpty()) {
             lost.requireNone(name, "restart its node, or add --force to delete them with the host");
-            requireNoneAhead(picture, host);
+            requireNoMigratingVmRuns(picture, host);
             if (mayHaveOnlyCopies(picture, member.chunks().currentRing(), host)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
@@ -113,18 +113,18 @@ public record Departures(Member member) {
             }
         }
         // Mark the host as removed first, so that it cannot rejoin during the next steps.
-        done(member.catalog().change("removing host " + name, now -> {
-            requireAway(now, host);
+        await(member.catalog().change("removing host " + name, now -> {
+            requireDown(now, host);
             return new Change<>(
                     List.of(now.unchanged(Kind.ALIVE, host)),
                     List.of(Kind.REMOVED.put(host, now.hostName(host))),
                     null);
         }));
-        done(member.registry().removePeer(host, picture.living()));
-        done(new RingMembership(member.registry()).leave(host));
+        await(member.registry().removePeer(host, picture.living()));
+        await(new RingMembership(member.registry()).leave(host));
         lost.vms()
-                .forEach(
-                        vm -> done(member.leader().decide("removing " + vm, replyTo -> new Remove(vm, true, replyTo))));
+                .forEach(vm ->
+                        await(member.leader().decide("removing " + vm, replyTo -> new Remove(vm, true, replyTo))));
         lost.volumes().forEach(volume -> write(VolumeRemoval.forgetting(current(), volume)));
         String heir = member.identity().hostId();
         picture.volumes().forEach((volume, entry) -> {
@@ -140,7 +140,7 @@ public record Departures(Member member) {
      * Rejects the removal if a migrating VM may already run on the host. The migration source would resume the VM after
      * the removal, while the host's workers may still run without their node.
      */
-    static void requireNoneAhead(Picture picture, String host) {
+    static void requireNoMigratingVmRuns(Picture picture, String host) {
         picture.vms().keySet().stream()
                 .filter(vm -> picture.mayRunAhead(vm) && picture.goingTo(vm).equals(Optional.of(host)))
                 .findFirst()
@@ -154,11 +154,11 @@ public record Departures(Member member) {
 
     /** Returns whether removing a host that is down may lose chunks. */
     public static boolean mayHaveOnlyCopies(Picture picture, HashRing ring, String host) {
-        return picture.hosts().size() - picture.living().size() > 1 || !hasGivenCopies(picture, ring, host);
+        return picture.hosts().size() - picture.living().size() > 1 || !isFullyReplicated(picture, ring, host);
     }
 
     /** Returns whether the host replicated all its chunks to other hosts after the last ring change. */
-    private static boolean hasGivenCopies(Picture picture, HashRing ring, String host) {
+    private static boolean isFullyReplicated(Picture picture, HashRing ring, String host) {
         return picture.find(Kind.COPIES, host)
                 .filter(told -> told.percent() == 100
                         && told.epoch() == ring.epoch()
@@ -166,7 +166,7 @@ public record Departures(Member member) {
                 .isPresent();
     }
 
-    private static void requireAway(Picture picture, String host) {
+    private static void requireDown(Picture picture, String host) {
         if (picture.living().contains(host)) {
             HostAddress at = picture.hosts().get(host).address();
             throw new ClusterException(
@@ -195,7 +195,7 @@ public record Departures(Member member) {
         try {
             member.lease().stopRenewing();
             write(forgetting(current(), self));
-            done(member.registry().removePeer(self, current().living()));
+            await(member.registry().removePeer(self, current().living()));
         } catch (CompletionException e) {
             throw new ClusterException(
                     ErrorCode.TIMEOUT,
@@ -218,7 +218,7 @@ public record Departures(Member member) {
             // Copy while this host still serves reads, then once more for the chunks that arrived in the meantime.
             new CopyPass(member.chunks(), member.chunks().currentRing(), others, 0)
                     .run((done, total) -> progress.bytes((long) ((double) bytes * done / Math.max(1, total)), bytes));
-            HashRing without = HashRing.of(done(new RingMembership(member.registry()).leave(self)));
+            HashRing without = HashRing.of(await(new RingMembership(member.registry()).leave(self)));
             new CopyPass(member.chunks(), without, without.members(), 0).run(Progress.NONE);
             Picture now = current();
             requireDispensable(now, self); // VMs that were scheduled just before the drain are visible by now.
@@ -226,7 +226,7 @@ public record Departures(Member member) {
                 throw new IOException("the drain of this host was cancelled");
             }
         } catch (IOException | RuntimeException e) {
-            done(member.lease().joinRing());
+            await(member.lease().joinRing());
             if (!wasDrained) {
                 write(List.of(Kind.DRAINS.delete(self)));
             }
@@ -291,14 +291,14 @@ public record Departures(Member member) {
     }
 
     private void write(List<Op> ops) {
-        done(member.catalog().change("removing a host", picture -> new Change<>(List.of(), ops, null)));
+        await(member.catalog().change("removing a host", picture -> new Change<>(List.of(), ops, null)));
     }
 
     private Picture current() {
-        return done(member.catalog().current());
+        return await(member.catalog().current());
     }
 
-    private static <T> T done(CompletionStage<T> stage) {
+    private static <T> T await(CompletionStage<T> stage) {
         return stage.toCompletableFuture().join();
     }
 }

@@ -75,7 +75,7 @@ final class HostLease {
                 Kind.HOSTS.put(hostId, entry),
                 Kind.STOPPED.delete(hostId),
                 Kind.FENCED.put(hostId, false),
-                Kind.COPIES.put(hostId, catalog.now().find(Kind.COPIES, hostId).orElse(CopyKeeper.NONE)),
+                Kind.COPIES.put(hostId, catalog.now().find(Kind.COPIES, hostId).orElse(ChunkReplicator.NONE)),
                 new Op.LeaseRenew(LeaseKeeper.leaseOf(hostId), Member.LEASE_TTL_MS),
                 new Op.Put(LeaseKeeper.aliveKey(hostId), bootId, LeaseKeeper.leaseOf(hostId)));
         Components.await(

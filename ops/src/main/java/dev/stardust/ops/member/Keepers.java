@@ -43,13 +43,13 @@ public final class Keepers implements AutoCloseable {
     }
 
     /** Starts the services that the actors depend on. */
-    void serve(RaftRegistry registry, ChunkNode chunks, Path data) {
+    void startBeforeActors(RaftRegistry registry, ChunkNode chunks, Path data) {
         collection = new HostCollection(registry, chunks, data);
         components.add(collection);
     }
 
     /** Starts the services that depend on the actors. */
-    void begin(Member member) {
+    void startAfterActors(Member member) {
         if (fence != null) {
             fence.watch(() -> member.registry().voters().size());
             components.add(fence);
@@ -57,7 +57,7 @@ public final class Keepers implements AutoCloseable {
         components.add(new Caretaker(member.identity().hostId(), member.catalog(), member.hostDesk(), events));
         collector = new Collector(member.registry(), member.catalog(), member.hosts(), events);
         components.add(collector);
-        components.add(new VoterKeeper(member.registry(), member.catalog(), events));
+        components.add(new VoterReconciler(member.registry(), member.catalog(), events));
     }
 
     public EventLog events() {

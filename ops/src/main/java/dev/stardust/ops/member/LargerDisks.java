@@ -32,10 +32,10 @@ public final class LargerDisks implements ResolvedSpec.Sizes {
     /**
      * A cache key. It includes the store's epoch, because garbage collection may delete a manifest of an earlier epoch.
      */
-    private record Wanted(String manifest, long sizeBytes, long epoch) {}
+    private record CacheKey(String manifest, long sizeBytes, long epoch) {}
 
     private final Supplier<Member> node;
-    private final ConcurrentHashMap<Wanted, String> known = new ConcurrentHashMap<>();
+    private final ConcurrentHashMap<CacheKey, String> known = new ConcurrentHashMap<>();
 
     public LargerDisks(Supplier<Member> node) {
         this.node = node;
@@ -47,7 +47,7 @@ public final class LargerDisks implements ResolvedSpec.Sizes {
             known.clear();
         }
         return known.computeIfAbsent(
-                new Wanted(manifest, sizeBytes, node.get().store().epoch()), this::make);
+                new CacheKey(manifest, sizeBytes, node.get().store().epoch()), this::make);
     }
 
     /**
@@ -116,7 +116,7 @@ public final class LargerDisks implements ResolvedSpec.Sizes {
         }
     }
 
-    private String make(Wanted wanted) {
+    private String make(CacheKey wanted) {
         RingTier chunks = node.get().chunks().tier();
         try {
             ChunkId made = ManifestStore.write(

@@ -74,7 +74,7 @@ public final class Member implements AutoCloseable {
         this.credentials = credentials;
         this.directory = new HostDirectory(registry);
         this.catalog = Catalog.of(registry);
-        this.hosts = new Hosts(() -> node.system(), directory, new OlderNodes());
+        this.hosts = new Hosts(() -> node.system(), directory, new LegacyNodeProxies());
         this.lease = new HostLease(identity.hostId(), registry, catalog);
         AtomicInteger number = new AtomicInteger();
         this.blocking = Executors.newFixedThreadPool(BLOCKING_THREADS, r -> {
@@ -130,7 +130,7 @@ public final class Member implements AutoCloseable {
         components.add(this::releaseLease);
         Components.await("joining the chunk ring", lease.joinRing());
 
-        keepers.serve(registry, chunks(), data);
+        keepers.startBeforeActors(registry, chunks(), data);
         NodeGuardian guardian = new NodeGuardian(this, vms, storage.machineEvents());
         node = components.add(ClusterNode.start(
                 self,
@@ -140,9 +140,9 @@ public final class Member implements AutoCloseable {
                 guardian::create,
                 credentials));
         components.add(LeaseExpirer.start(registry, LEASE_MARGIN_MS));
-        components.add(new CopyKeeper(hostId, registry, catalog, chunks(), (long) settings.copyMibs() << 20));
-        components.add(new SpaceKeeper(hostId, registry, keepers.events(), data));
-        components.add(keepers).begin(this);
+        components.add(new ChunkReplicator(hostId, registry, catalog, chunks(), (long) settings.copyMibs() << 20));
+        components.add(new DiskSpaceMonitor(hostId, registry, keepers.events(), data));
+        components.add(keepers).startAfterActors(this);
         guardian.awaitInventory();
     }
 

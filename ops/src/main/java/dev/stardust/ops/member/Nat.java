@@ -44,11 +44,11 @@ enum Nat {
     }
 
     boolean isPasst(String status, boolean taps) {
-        return this == PASST || (this == AUTO && !(taps && mayMakeNetworks(status)));
+        return this == PASST || (this == AUTO && !(taps && hasNetAdmin(status)));
     }
 
     /** Returns whether a process has CAP_NET_ADMIN, given the text of its {@code /proc/PID/status}. */
-    static boolean mayMakeNetworks(String status) {
+    static boolean hasNetAdmin(String status) {
         return status.lines()
                 .filter(line -> line.startsWith("CapEff:"))
                 .anyMatch(line -> (Long.parseUnsignedLong(line.substring(7).strip(), 16) >> CAP_NET_ADMIN & 1) != 0);

@@ -27,10 +27,10 @@ final class NodeGuardian {
 
     private final Member member;
     private final VmRuntime vms;
-    private final MachineEvents machineEvents;
+    private final WorkerEventRouter machineEvents;
     private final CountDownLatch inventoryRead = new CountDownLatch(1);
 
-    NodeGuardian(Member member, VmRuntime vms, MachineEvents machineEvents) {
+    NodeGuardian(Member member, VmRuntime vms, WorkerEventRouter machineEvents) {
         this.member = member;
         this.vms = vms;
         this.machineEvents = machineEvents;

@@ -38,8 +38,8 @@ public final class SharedFolder implements AutoCloseable {
      *
      * @param memory an in-memory filesystem
      */
-    static SharedFolder make(Path data, Path memory) throws IOException {
-        removeForsaken(memory);
+    static SharedFolder create(Path data, Path memory) throws IOException {
+        removeOrphans(memory);
         Path link = DataLayout.sharedMemory(data);
         Path folder = memory.resolve(PREFIX + hash(data));
         // The order matters: a directory without an owner file is being created, and one without a link is orphaned.
@@ -87,7 +87,7 @@ public final class SharedFolder implements AutoCloseable {
         return HexFormat.of().toHexDigits((int) crc.getValue());
     }
 
-    private static void removeForsaken(Path memory) throws IOException {
+    private static void removeOrphans(Path memory) throws IOException {
         try (DirectoryStream<Path> folders = Files.newDirectoryStream(memory, PREFIX + "*")) {
             for (Path folder : folders) {
                 try {

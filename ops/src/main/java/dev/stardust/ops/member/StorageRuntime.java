@@ -39,7 +39,7 @@ final class StorageRuntime {
     private final ChunkStore store;
     private final ChunkNode chunks;
     private final FirstReads firstReads;
-    private final MachineEvents machineEvents;
+    private final WorkerEventRouter machineEvents;
     private final VmDisks disks;
 
     StorageRuntime(Member member, ChunkPeers peers, Components components) throws IOException {
@@ -63,7 +63,7 @@ final class StorageRuntime {
         DiskArrivals arrivals = components.add(new DiskArrivals(store, ringTier, QUIET_MS));
         firstReads = new FirstReads(member.registry(), chunks::tier, arrivals, RECORD_READS_MS, member.blocking());
         machineEvents =
-                new MachineEvents(shared, arrivals, components.add(new DiskMender(store, ringTier)), firstReads);
+                new WorkerEventRouter(shared, arrivals, components.add(new DiskMender(store, ringTier)), firstReads);
         disks = new VmDisks(data, store, ringTier, shared, arrivals, firstReads);
     }
 
@@ -75,7 +75,7 @@ final class StorageRuntime {
                 throw new IOException(HostSystem.needsLinux("shared memory"));
             }
             Path folder = components
-                    .add(SharedFolder.make(settings.data(), SHARED_MEMORY))
+                    .add(SharedFolder.create(settings.data(), SHARED_MEMORY))
                     .path();
             return components.add(new SharedDisks(folder, store, limitBytes));
         } catch (IOException e) {
@@ -100,7 +100,7 @@ final class StorageRuntime {
         return firstReads;
     }
 
-    MachineEvents machineEvents() {
+    WorkerEventRouter machineEvents() {
         return machineEvents;
     }
 

@@ -27,10 +27,10 @@ public final class NodeMain {
     private static final Logger LOG = LoggerFactory.getLogger(NodeMain.class);
 
     /** The delay before the exit, so that the client of {@code node leave} receives its response. */
-    private static final long LAST_ANSWER_MS = 3_000;
+    private static final long LAST_RESPONSE_MS = 3_000;
 
     /** Set when shutdown begins. Later failures are caused by the shutdown and are not reported. */
-    private static volatile boolean ending;
+    private static volatile boolean shuttingDown;
 
     private NodeMain() {}
 
@@ -47,7 +47,7 @@ public final class NodeMain {
             System.err.println("stardust: " + e.getMessage());
             System.exit(ErrorCode.REFUSED.exitCode());
         } catch (IOException | RuntimeException e) {
-            if (ending) {
+            if (shuttingDown) {
                 return;
             }
             LOG.error("the node could not be started", e);
@@ -69,7 +69,7 @@ public final class NodeMain {
         api.start(settings.bind(), settings.portBase());
         Thread end = new Thread(
                 () -> {
-                    ending = true;
+                    shuttingDown = true;
                     LOG.info("node {} is stopping; its VMs keep running", identity.hostId());
                     api.close();
                     service.close();
@@ -85,7 +85,7 @@ public final class NodeMain {
         service.startIfMember();
         service.awaitLeft();
         LOG.info("node {} has left its cluster", identity.hostId());
-        Thread.sleep(LAST_ANSWER_MS);
+        Thread.sleep(LAST_RESPONSE_MS);
         System.exit(0);
     }
 }

@@ -35,19 +35,19 @@ import java.util.concurrent.CompletionStage;
 final class NodeService implements AutoCloseable {
     private final Settings settings;
     private final NodeKeys keys;
-    private final Seat seat;
-    private final Recoveries recoveries;
-    private final Securing securing;
+    private final ClusterSession session;
+    private final ClusterRecovery recoveries;
+    private final AuthorityInstaller installer;
     private final Routes routes = new Routes();
     private volatile boolean starting;
 
     NodeService(Settings settings, Identity identity, String token, WorkerLauncher launcher) throws IOException {
         this.settings = settings;
         keys = new NodeKeys(settings, token);
-        seat = new Seat(settings, keys, identity, launcher);
-        recoveries = new Recoveries(settings, seat, keys);
-        securing = new Securing(settings, seat, keys);
-        TlsSwitch tlsSwitch = new TlsSwitch(seat, keys, securing, recoveries);
+        session = new ClusterSession(settings, keys, identity, launcher);
+        recoveries = new ClusterRecovery(settings, session, keys);
+        installer = new AuthorityInstaller(settings, session, keys);
+        TlsSwitch tlsSwitch = new TlsSwitch(session, keys, installer, recoveries);
         Named self = new Named(settings.name());
         routes.on(Nodes.SELF, call -> CompletableFuture.completedFuture(self()))
                 .on(Nodes.INIT, call -> init(call.is("secure")))
@@ -55,48 +55,48 @@ final class NodeService implements AutoCloseable {
                 .on(
                         Clusters.TOKEN,
                         call -> CompletableFuture.completedStage(
-                                securing.token(call.body().seconds())))
+                                installer.token(call.body().seconds())))
                 .on(
                         Clusters.ENROL,
                         call -> CompletableFuture.completedStage(
-                                securing.enrol(call.body().token())))
-                .on(Clusters.SECURE, call -> later(() -> tlsSwitch.run(call.job()::partial)))
-                .on(Clusters.OFFER, call -> CompletableFuture.completedStage(securing.offer()))
+                                installer.enrol(call.body().token())))
+                .on(Clusters.SECURE, call -> runInBackground(() -> tlsSwitch.run(call.job()::partial)))
+                .on(Clusters.OFFER, call -> CompletableFuture.completedStage(installer.offer()))
                 .on(
                         Clusters.STEP,
-                        call -> later(() -> {
+                        call -> runInBackground(() -> {
                             requireCluster();
-                            securing.step(call.body());
+                            installer.step(call.body());
                             return self;
                         }))
                 .on(
                         Clusters.SETTLE,
-                        call -> later(() -> {
-                            securing.rest(Duration.ZERO);
+                        call -> runInBackground(() -> {
+                            installer.suspendFencing(Duration.ZERO);
                             return self;
                         }))
                 .on(
                         Clusters.ADOPT,
-                        call -> later(() -> {
+                        call -> runInBackground(() -> {
                             requireCluster();
-                            securing.adopt(call.body().authority());
+                            installer.adopt(call.body().authority());
                             return self;
                         }))
                 .on(
                         Clusters.STANDING,
-                        call -> CompletableFuture.completedStage(recoveries.standing(
+                        call -> CompletableFuture.completedStage(recoveries.status(
                                 call.all("host").stream().findFirst().orElse(""))))
-                .on(Clusters.BACKUP, call -> later(recoveries::backup))
-                .on(Clusters.RECOVER, call -> later(() -> recoveries.recover(call.body(), true)))
+                .on(Clusters.BACKUP, call -> runInBackground(recoveries::backup))
+                .on(Clusters.RECOVER, call -> runInBackground(() -> recoveries.recover(call.body(), true)))
                 .on(
                         Clusters.REJOIN,
-                        call -> later(() -> {
+                        call -> runInBackground(() -> {
                             requireCluster();
                             recoveries.expect(call.body().member());
                             return self;
                         }));
         MemberRoutes.addTo(routes, settings, this::member);
-        MemberRoutes.witness(routes, seat::now);
+        MemberRoutes.witness(routes, session::currentMember);
     }
 
     /** Returns the routing table with all API operations. */
@@ -110,10 +110,10 @@ final class NodeService implements AutoCloseable {
 
     /** Rejoins the node's cluster, if it belongs to one. Without a quorum, the node keeps waiting in the background. */
     void startIfMember() throws IOException, InterruptedException {
-        if (!seat.identity().cluster().isEmpty() && !recoveries.restorePending()) {
-            RemovalWatch removal = new RemovalWatch(seat, keys);
+        if (!session.identity().cluster().isEmpty() && !recoveries.restorePending()) {
+            RemovalWatch removal = new RemovalWatch(session, keys);
             try {
-                seat.resume();
+                session.resume();
             } finally {
                 removal.close();
             }
@@ -124,15 +124,15 @@ final class NodeService implements AutoCloseable {
     /** Blocks until the node has left its cluster. Throws if it was removed or can no longer take part. */
     void awaitLeft() {
         try {
-            seat.left().join();
+            session.left().join();
         } catch (CompletionException e) {
             throw e.getCause() instanceof ClusterException known ? known : e;
         }
     }
 
     private Self self() {
-        Identity identity = seat.identity();
-        Member now = seat.now().orElse(null);
+        Identity identity = session.identity();
+        Member now = session.currentMember().orElse(null);
         String state = now != null ? "member" : starting || !identity.cluster().isEmpty() ? "starting" : "standby";
         return new Self(
                 identity.hostId(),
@@ -157,32 +157,32 @@ final class NodeService implements AutoCloseable {
     }
 
     private CompletionStage<Made> init(boolean secure) {
-        return entering(() -> {
+        return enterCluster(() -> {
             String uuid = UUID.randomUUID().toString();
             if (secure || settings.needsTls()) {
                 keys.adopt(Authority.make(uuid, Instant.now()));
             }
-            seat.found(seat.identityIn(uuid, 0), List.of());
+            session.createCluster(session.identityIn(uuid, 0), List.of());
             return uuid;
         });
     }
 
     private CompletionStage<Made> join(Nodes.Join request) {
-        return entering(() -> {
+        return enterCluster(() -> {
             if (request.token() != null) {
-                securing.fetch(request.member(), request.token());
+                installer.fetch(request.member(), request.token());
             }
             keys.requireSafe();
-            return enter(Sponsor.at(keys.client(request.member())));
+            return enter(JoinClient.at(keys.client(request.member())));
         });
     }
 
     /** Joins the cluster of a member. */
-    CompletionStage<Made> join(Sponsor sponsor) {
-        return entering(() -> enter(sponsor));
+    CompletionStage<Made> join(JoinClient sponsor) {
+        return enterCluster(() -> enter(sponsor));
     }
 
-    private String enter(Sponsor sponsor) throws IOException, InterruptedException {
+    private String enter(JoinClient sponsor) throws IOException, InterruptedException {
         Nodes.Cluster cluster = sponsor.cluster();
         if (cluster.switching() != null && keys.credentials() == null) {
             throw new ClusterException(
@@ -196,13 +196,13 @@ final class NodeService implements AutoCloseable {
                     "cannot join without --token: the cluster uses TLS. Run 'stardust cluster token' on a"
                             + " member to get a join token");
         }
-        seat.join(seat.identityIn(cluster.uuid(), sponsor.generation()), sponsor);
+        session.join(session.identityIn(cluster.uuid(), sponsor.generation()), sponsor);
         return cluster.uuid();
     }
 
     /** @param work returns the cluster's UUID */
-    private CompletionStage<Made> entering(Work<String> work) {
-        return later(() -> {
+    private CompletionStage<Made> enterCluster(Work<String> work) {
+        return runInBackground(() -> {
             synchronized (this) {
                 requireStandby();
                 starting = true;
@@ -211,7 +211,7 @@ final class NodeService implements AutoCloseable {
                 try {
                     return new Made(work.run(), settings.bind() + ":" + settings.portBase());
                 } catch (IOException | RuntimeException e) {
-                    if (seat.identity().cluster().isEmpty()) {
+                    if (session.identity().cluster().isEmpty()) {
                         keys.revert(token, credentials);
                     }
                     throw e;
@@ -223,18 +223,18 @@ final class NodeService implements AutoCloseable {
     }
 
     private void requireStandby() {
-        if (!seat.identity().cluster().isEmpty()) {
+        if (!session.identity().cluster().isEmpty()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "node " + settings.name() + " already belongs to cluster "
-                            + seat.identity().cluster()
+                            + session.identity().cluster()
                             + ", so it cannot create or join another. To address a different node, use --node");
         }
     }
 
     private void requireCluster() {
-        if (seat.identity().cluster().isEmpty()) {
-            seat.member(); // Throws the error for a node that is in no cluster.
+        if (session.identity().cluster().isEmpty()) {
+            session.member(); // Throws the error for a node that is in no cluster.
         }
     }
 
@@ -243,7 +243,7 @@ final class NodeService implements AutoCloseable {
         T run() throws IOException, InterruptedException;
     }
 
-    private static <T> CompletionStage<T> later(Work<T> work) {
+    private static <T> CompletionStage<T> runInBackground(Work<T> work) {
         CompletableFuture<T> done = new CompletableFuture<>();
         Daemons.named("cluster-change")
                 .newThread(() -> {
@@ -262,12 +262,12 @@ final class NodeService implements AutoCloseable {
     }
 
     Member member() {
-        return seat.member();
+        return session.member();
     }
 
     @Override
     public void close() {
         recoveries.close();
-        seat.close();
+        session.close();
     }
 }

@@ -17,7 +17,7 @@ import java.util.function.Supplier;
  * Queries the other nodes of the cluster over HTTP, which works even when Raft and the actor system are down. Calls
  * block.
  */
-record Peers(Seat seat, NodeKeys keys) {
+record Peers(ClusterSession seat, NodeKeys keys) {
     private static final long ANSWER_S = 6;
 
     /** A node that responded. */
@@ -34,15 +34,15 @@ record Peers(Seat seat, NodeKeys keys) {
     }
 
     /** Returns the hosts that respond to this node's usual client. */
-    List<Peer> answering(Map<String, String> hosts) {
-        return answering(hosts, keys::client);
+    List<Peer> responding(Map<String, String> hosts) {
+        return responding(hosts, keys::client);
     }
 
     /** Returns the hosts that respond to the given clients with the expected host id and cluster. */
-    List<Peer> answering(Map<String, String> hosts, Function<String, ApiClient> clients) {
+    List<Peer> responding(Map<String, String> hosts, Function<String, ApiClient> clients) {
         Identity self = seat.identity();
         List<CompletableFuture<Peer>> asked = hosts.entrySet().stream()
-                .map(host -> meanwhile(() -> new Peer(
+                .map(host -> inOwnThread(() -> new Peer(
                                 host.getKey(),
                                 host.getValue(),
                                 clients.apply(host.getValue())
@@ -59,7 +59,7 @@ record Peers(Seat seat, NodeKeys keys) {
     }
 
     /** Runs a request on its own thread, so that a slow host does not delay the others. */
-    static <T> CompletableFuture<T> meanwhile(Supplier<T> question) {
+    static <T> CompletableFuture<T> inOwnThread(Supplier<T> question) {
         return CompletableFuture.supplyAsync(
                 question, task -> Daemons.named("peer").newThread(task).start());
     }

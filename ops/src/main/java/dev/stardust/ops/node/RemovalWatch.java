@@ -10,22 +10,22 @@ import java.util.concurrent.ScheduledExecutorService;
  * never receives the removal, so the node would otherwise retry forever.
  */
 final class RemovalWatch implements AutoCloseable {
-    private static final long LOOK_MS = 300;
+    private static final long POLL_MS = 300;
 
-    private final Seat seat;
+    private final ClusterSession session;
     private final Peers peers;
     private final ScheduledExecutorService thread = Daemons.one("removal");
 
-    RemovalWatch(Seat seat, NodeKeys keys) {
-        this.seat = seat;
+    RemovalWatch(ClusterSession seat, NodeKeys keys) {
+        this.session = seat;
         peers = new Peers(seat, keys);
-        Daemons.every(thread, LOOK_MS, "checking whether this host was removed", this::look);
+        Daemons.every(thread, POLL_MS, "checking whether this host was removed", this::poll);
     }
 
-    private void look() {
-        List<Peers.Peer> answering = peers.answering(peers.others(Picture.of(seat.state())));
+    private void poll() {
+        List<Peers.Peer> answering = peers.responding(peers.others(Picture.of(session.state())));
         if (answering.stream().anyMatch(peer -> peer.standing().removed())) {
-            seat.expel();
+            session.handleRemoval();
             close();
         } else if (answering.stream().anyMatch(peer -> peer.standing().member())) {
             close();

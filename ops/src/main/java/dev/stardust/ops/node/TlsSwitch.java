@@ -34,50 +34,50 @@ import java.util.stream.Stream;
  * stores its own stage, so a new run resumes an interrupted one. Calls block.
  */
 final class TlsSwitch {
-    private static final long LOOK_MS = 200;
+    private static final long POLL_MS = 200;
     private static final Duration ACTORS_WITHIN = Duration.ofSeconds(1);
 
-    private final Seat seat;
+    private final ClusterSession session;
     private final NodeKeys keys;
-    private final Securing securing;
-    private final Recoveries recoveries;
+    private final AuthorityInstaller installer;
+    private final ClusterRecovery recoveries;
     private final Peers peers;
 
     /** Ids of the other hosts in this run: those that responded at its start or have been alive since. */
-    private final Set<String> taken = new HashSet<>();
+    private final Set<String> participants = new HashSet<>();
 
     /** The last known cluster state. The node has none while it restarts for its own step. */
     private Picture picture;
 
-    TlsSwitch(Seat seat, NodeKeys keys, Securing securing, Recoveries recoveries) {
-        this.seat = seat;
+    TlsSwitch(ClusterSession seat, NodeKeys keys, AuthorityInstaller securing, ClusterRecovery recoveries) {
+        this.session = seat;
         this.keys = keys;
-        this.securing = securing;
+        this.installer = securing;
         this.recoveries = recoveries;
         peers = new Peers(seat, keys);
     }
 
     /** Switches all reachable hosts. The others need another run. A concurrent call waits for this one. */
     synchronized Clusters.Secured run(Consumer<Clusters.Secured> progress) throws IOException, InterruptedException {
-        picture = keys.credentials() == null || seat.state().revision() == 0
-                ? seat.member().catalog().current().toCompletableFuture().join()
-                : Picture.of(seat.state());
+        picture = keys.credentials() == null || session.state().revision() == 0
+                ? session.member().catalog().current().toCompletableFuture().join()
+                : Picture.of(session.state());
         picture.requireUpgraded();
         if (keys.credentials() == null) {
             requireNotBegun(picture);
         }
-        taken.clear();
-        answering(peers.others(picture)).forEach(peer -> taken.add(peer.host()));
+        participants.clear();
+        responding(peers.others(picture)).forEach(peer -> participants.add(peer.host()));
         List<String> news = new ArrayList<>();
         List<Peers.Peer> hosts = awaitReady();
         for (Optional<Move> next = next(hosts); next.isPresent(); next = next(hosts)) {
             Move move = next.get();
             // With two voters, or with one of three down, a restart loses the quorum.
-            tellMembers(
+            runOnMembers(
                     hosts,
-                    () -> securing.rest(Securing.PAUSE),
+                    () -> installer.suspendFencing(AuthorityInstaller.FENCING_PAUSE),
                     api -> api.ask(Clusters.ADOPT, new Clusters.Keys(null, null)));
-            take(
+            advance(
                     hosts.stream()
                             .filter(host -> host.host().equals(move.host()))
                             .findFirst()
@@ -88,11 +88,11 @@ final class TlsSwitch {
             progress.accept(new Clusters.Secured(List.of(), List.of(), List.copyOf(news)));
         }
         if (!news.isEmpty()) {
-            tellMembers(hosts, () -> securing.rest(Duration.ZERO), api -> api.ask(Clusters.SETTLE, null));
+            runOnMembers(hosts, () -> installer.suspendFencing(Duration.ZERO), api -> api.ask(Clusters.SETTLE, null));
         }
         return new Clusters.Secured(
                 names(hosts.stream().map(Peers.Peer::host)),
-                names(peers.others(picture).keySet().stream().filter(host -> !taken.contains(host))),
+                names(peers.others(picture).keySet().stream().filter(host -> !participants.contains(host))),
                 news);
     }
 
@@ -109,12 +109,12 @@ final class TlsSwitch {
         return SwitchOrder.next(stages);
     }
 
-    private void take(Peers.Peer host, TlsStage to) throws IOException {
+    private void advance(Peers.Peer host, TlsStage to) throws IOException {
         if (keys.credentials() == null) {
             claim();
-            securing.advance(Authority.make(seat.identity().cluster(), Instant.now()), to);
+            installer.advance(Authority.make(session.identity().cluster(), Instant.now()), to);
         } else if (isSelf(host)) {
-            securing.advance(keys.authority(), to);
+            installer.advance(keys.authority(), to);
         } else {
             String sealed = stageOf(host) == TlsStage.PLAIN
                     ? KeyEnvelope.seal(
@@ -126,14 +126,14 @@ final class TlsSwitch {
     }
 
     private void claim() {
-        seat.member()
+        session.member()
                 .catalog()
                 .change("securing the cluster", now -> {
                     requireNotBegun(now);
                     return new Change<>(
                             List.of(now.unchanged(Kind.SETTINGS, Kind.SECURED_BY)),
                             List.of(Kind.SETTINGS.put(
-                                    Kind.SECURED_BY, seat.identity().hostId())),
+                                    Kind.SECURED_BY, session.identity().hostId())),
                             null);
                 })
                 .toCompletableFuture()
@@ -146,7 +146,7 @@ final class TlsSwitch {
                         now.hosts().keySet().stream()
                                 .filter(host -> now.hosts().get(host).tlsStage() != TlsStage.PLAIN),
                         now.find(Kind.SETTINGS, Kind.SECURED_BY).filter(now.hosts()::containsKey).stream())
-                .filter(host -> !host.equals(seat.identity().hostId()))
+                .filter(host -> !host.equals(session.identity().hostId()))
                 .min(Comparator.comparing(host -> !now.living().contains(host)))
                 .ifPresent(host -> {
                     throw new ClusterException(
@@ -161,22 +161,23 @@ final class TlsSwitch {
      * off by its stage, because the quorum may need that host.
      */
     private List<Peers.Peer> awaitReady() throws InterruptedException {
-        long endNs = System.nanoTime() + Securing.PAUSE.toNanos();
+        long endNs = System.nanoTime() + AuthorityInstaller.FENCING_PAUSE.toNanos();
         while (true) {
-            seat.now().ifPresent(member -> picture = member.catalog().now());
+            session.currentMember()
+                    .ifPresent(member -> picture = member.catalog().now());
             Map<String, String> others = peers.others(picture);
-            if (recoveries.standing("").member()) {
-                taken.addAll(picture.living());
+            if (recoveries.status("").member()) {
+                participants.addAll(picture.living());
             }
-            taken.retainAll(others.keySet());
-            others.keySet().retainAll(taken);
-            List<Peers.Peer> hosts = new ArrayList<>(answering(others));
+            participants.retainAll(others.keySet());
+            others.keySet().retainAll(participants);
+            List<Peers.Peer> hosts = new ArrayList<>(responding(others));
             hosts.forEach(host -> others.remove(host.host()));
-            hosts.add(new Peers.Peer(seat.identity().hostId(), "", recoveries.standing("")));
+            hosts.add(new Peers.Peer(session.identity().hostId(), "", recoveries.status("")));
             if (next(hosts).filter(Move::late).isPresent()) {
                 return hosts;
             }
-            List<String> unwell = others.isEmpty() ? unwell(hosts) : List.copyOf(others.keySet());
+            List<String> unwell = others.isEmpty() ? notReady(hosts) : List.copyOf(others.keySet());
             if (unwell.isEmpty()) {
                 return hosts;
             }
@@ -187,7 +188,7 @@ final class TlsSwitch {
                                 + " cluster: " + String.join(", ", names(unwell.stream()))
                                 + ". Check their logs, start the nodes that are down, and run 'stardust cluster secure' again");
             }
-            Thread.sleep(LOOK_MS);
+            Thread.sleep(POLL_MS);
         }
     }
 
@@ -195,7 +196,7 @@ final class TlsSwitch {
      * Returns the hosts that are not ready. Being a member proves that Raft works at a host's stage; its actors are
      * probed separately.
      */
-    private List<String> unwell(List<Peers.Peer> hosts) {
+    private List<String> notReady(List<Peers.Peer> hosts) {
         List<String> out = hosts.stream()
                 .filter(host -> !host.standing().member())
                 .map(Peers.Peer::host)
@@ -209,7 +210,7 @@ final class TlsSwitch {
     }
 
     private boolean actorsAnswer(String host) {
-        return seat.now()
+        return session.currentMember()
                 .filter(member -> member.hosts()
                         .<EventDesk.Read, EventDesk.Page>ask(
                                 host,
@@ -227,17 +228,17 @@ final class TlsSwitch {
      * Returns the hosts that respond, trying TLS first. The API token is sent in plain text only to hosts that have
      * never used TLS.
      */
-    private List<Peers.Peer> answering(Map<String, String> hosts) {
+    private List<Peers.Peer> responding(Map<String, String> hosts) {
         List<Peers.Peer> found = new ArrayList<>();
         Map<String, String> plain = new TreeMap<>(hosts);
         if (keys.credentials() != null) {
-            found.addAll(peers.answering(hosts, address -> client(address, true)));
+            found.addAll(peers.responding(hosts, address -> client(address, true)));
             found.forEach(peer -> plain.remove(peer.host()));
             boolean wasPlain = picture.find(Kind.SETTINGS, Kind.SECURED_BY).isPresent();
             plain.keySet()
                     .removeIf(host -> !wasPlain || picture.hosts().get(host).tlsStage() != TlsStage.PLAIN);
         }
-        for (Peers.Peer peer : peers.answering(plain, address -> client(address, false))) {
+        for (Peers.Peer peer : peers.responding(plain, address -> client(address, false))) {
             if (peer.standing().tls() == null) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
@@ -252,7 +253,7 @@ final class TlsSwitch {
         return found;
     }
 
-    private void tellMembers(List<Peers.Peer> hosts, Runnable here, Function<ApiClient, ?> there) {
+    private void runOnMembers(List<Peers.Peer> hosts, Runnable here, Function<ApiClient, ?> there) {
         for (Peers.Peer host : hosts) {
             if (isSelf(host)) {
                 here.run();
@@ -285,7 +286,7 @@ final class TlsSwitch {
     }
 
     private boolean isSelf(Peers.Peer host) {
-        return host.host().equals(seat.identity().hostId());
+        return host.host().equals(session.identity().hostId());
     }
 
     private List<String> names(Stream<String> hosts) {

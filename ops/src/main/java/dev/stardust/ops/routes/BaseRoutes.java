@@ -37,7 +37,7 @@ final class BaseRoutes {
                 .on(Images.SAVE_BASE, call -> save(call.body()))
                 .on(
                         Images.REMOVE_BASE,
-                        call -> ImageRoutes.forget(
+                        call -> ImageRoutes.removeEntry(
                                 node.get(), Kind.BASES, "base", call.word("base"), (picture, base) -> List.of()));
     }
 
@@ -56,7 +56,7 @@ final class BaseRoutes {
             SnapshotDesk.requireNew(picture, request.name());
             String host = picture.requireAlive(vm);
             picture.vms().get(vm).spec().requireMovable();
-            requireDisksAlone(picture.vms().get(vm).spec());
+            requireOnlyDisks(picture.vms().get(vm).spec());
             return member.hostDesk()
                     .<BaseSaver.Saved>ask(
                             host,
@@ -64,11 +64,11 @@ final class BaseRoutes {
                             "saving VM " + vm + " as a base",
                             replyTo ->
                                     new HostActor.SaveBase(vm, request.name(), request.when(), Keeping.WHOLE, replyTo))
-                    .thenCompose(saved -> enter(member, request.name(), saved));
+                    .thenCompose(saved -> register(member, request.name(), saved));
         });
     }
 
-    private static CompletionStage<Saved> enter(Member member, String base, BaseSaver.Saved saved) {
+    private static CompletionStage<Saved> register(Member member, String base, BaseSaver.Saved saved) {
         if (saved.entry() == null) {
             throw new ClusterException(ErrorCode.INTERNAL, saved.error());
         }
@@ -81,7 +81,7 @@ final class BaseRoutes {
         });
     }
 
-    private static void requireDisksAlone(ResolvedSpec vm) {
+    private static void requireOnlyDisks(ResolvedSpec vm) {
         if (!vm.networks().isEmpty() || !vm.extras().equals(Extras.NONE)) {
             throw new ClusterException(
                     ErrorCode.REFUSED,

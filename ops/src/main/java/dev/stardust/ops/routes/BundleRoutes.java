@@ -52,21 +52,21 @@ import java.util.function.Supplier;
  * the file, so signing keys and passwords never reach the node.
  */
 final class BundleRoutes {
-    private static final int MOST_DOWNLOADS = 4;
+    private static final int MAX_DOWNLOADS = 4;
 
     /** A web server is assumed to be this many times slower than a disk. */
     private static final int WEB_DIVISOR = 8;
 
-    private final AsyncPermits downloads = new AsyncPermits(MOST_DOWNLOADS);
-    private final AsyncPermits files = new AsyncPermits(MOST_DOWNLOADS);
+    private final AsyncPermits downloads = new AsyncPermits(MAX_DOWNLOADS);
+    private final AsyncPermits files = new AsyncPermits(MAX_DOWNLOADS);
     private final BundleIntake forRuns = new BundleIntake();
     private final Settings settings;
     private final HttpAccess web;
-    private final UploadFolder uploads;
+    private final UploadStore uploads;
     private final Supplier<Member> node;
     private final DeploymentRoutes deployments;
 
-    BundleRoutes(Settings settings, UploadFolder uploads, Supplier<Member> node, DeploymentRoutes deployments) {
+    BundleRoutes(Settings settings, UploadStore uploads, Supplier<Member> node, DeploymentRoutes deployments) {
         this.settings = settings;
         web = new HttpAccess(System.getenv(), settings.data());
         this.uploads = uploads;
@@ -165,7 +165,7 @@ final class BundleRoutes {
 
     private static List<String> notes(PackedVm vm, Picture picture) {
         List<String> notes = new ArrayList<>();
-        if (!goesOn(vm, picture)) {
+        if (!canResumeMemory(vm, picture)) {
             notes.add("the VM boots from its disks: its saved memory needs "
                     + vm.vm().hypervisor().label() + ", which no host in this cluster has");
         }
@@ -201,7 +201,7 @@ final class BundleRoutes {
     }
 
     /** Returns whether any host can resume the bundle's memory, as far as that is known before trying. */
-    private static boolean goesOn(PackedVm vm, Picture picture) {
+    private static boolean canResumeMemory(PackedVm vm, Picture picture) {
         return !vm.hasMemory()
                 || picture.all(Kind.HOSTS).values().stream()
                         .anyMatch(host -> host.hypervisors().contains(vm.vm().hypervisor()));
@@ -215,7 +215,7 @@ final class BundleRoutes {
         return opened(source, bundle -> run(bundle, vm, job))
                 .thenCompose(started -> started)
                 .thenApplyAsync(
-                        plan -> forgotten(request.path(), plan), node.get().blocking());
+                        plan -> deleteUpload(request.path(), plan), node.get().blocking());
     }
 
     private CompletionStage<Plan> run(Opened bundle, ObjectNode wanted, Job job) throws IOException {
@@ -241,21 +241,21 @@ final class BundleRoutes {
         wanted.put("name", name).put("base", packed.name());
         String root = bundle.file().root();
 
-        if (forRuns.knows(root, bundle.vm()) || !startsEarly(bundle)) {
+        if (forRuns.knows(root, bundle.vm()) || !loadsLazily(bundle)) {
             forRuns.take(root, bundle.contents(), bundle.vm(), member.chunks().tier(), job::progress);
-            return deployments.run(wanted, bundle.moment(), job);
+            return deployments.run(wanted, bundle.snapshot(), job);
         }
         try (BundleSupply supply = new BundleSupply(bundle.contents(), bundle.vm(), member.chunks())) {
             supply.offer();
             CompletableFuture<Plan> started =
-                    deployments.run(wanted, bundle.moment(), job).toCompletableFuture();
-            new EarlyRun(member, picture, name, packed, job).beside(supply, started);
+                    deployments.run(wanted, bundle.snapshot(), job).toCompletableFuture();
+            new LazyBundleRun(member, picture, name, packed, job).readWhileStarting(supply, started);
             forRuns.note(root, bundle.vm());
             return started;
         }
     }
 
-    private boolean startsEarly(Opened bundle) throws IOException {
+    private boolean loadsLazily(Opened bundle) throws IOException {
         long leastBytes =
                 settings.lazyFromBytes() / (BundleFile.isOnWeb(bundle.file().toString()) ? WEB_DIVISOR : 1);
         return bundle.contents().rawBytes() >= leastBytes && bundle.file().signerOf(signers()) != null;
@@ -271,7 +271,7 @@ final class BundleRoutes {
                             request.name() == null ? bundle.vm().vm().name() : request.name());
                     // Copy every chunk, which also repairs hosts that lack their replicas.
                     bundle.contents().copy(bundle.vm(), node.get().chunks().tier(), job::progress);
-                    return bundle.moment();
+                    return bundle.snapshot();
                 })
                 .thenCompose(moment -> {
                     String name = request.name() == null ? moment.spec().name() : request.name();
@@ -284,20 +284,20 @@ final class BundleRoutes {
                     });
                 })
                 .thenApplyAsync(
-                        named -> forgotten(request.path(), named), node.get().blocking());
+                        named -> deleteUpload(request.path(), named), node.get().blocking());
     }
 
     /** Deletes the bundle file if it was uploaded for this request. */
-    private <T> T forgotten(String path, T answer) {
+    private <T> T deleteUpload(String path, T answer) {
         if (!BundleFile.isOnWeb(path)) {
-            uploads.forget(Path.of(path));
+            uploads.deleteIfUploaded(Path.of(path));
         }
         return answer;
     }
 
     /** A bundle that passed the trust check, and its VM adapted to this cluster. */
     private record Opened(Picture picture, BundleFile file, BundleContents contents, PackedVm vm) {
-        SnapshotEntry moment() {
+        SnapshotEntry snapshot() {
             return new SnapshotEntry(vm.vm(), vm.made(), null, null, 0, 0);
         }
     }
@@ -319,8 +319,8 @@ final class BundleRoutes {
                         if (!packed.vm().boot().files().isEmpty()) {
                             picture.requireLevel(HostEntry.HANDOVER_LEVEL);
                         }
-                        PackedVm vm =
-                                withSecrets(goesOn(packed, picture) ? packed : packed.disksAlone(), request.secrets());
+                        PackedVm vm = withSecrets(
+                                canResumeMemory(packed, picture) ? packed : packed.disksAlone(), request.secrets());
                         return use.of(new Opened(picture, file, contents, vm));
                     }
                 }));

@@ -38,7 +38,7 @@ import java.util.function.Supplier;
 
 /** Handles the API request that compares a snapshot with another snapshot or with its VM's current disks. */
 final class DiffRoutes {
-    private static final int MOST_FILES = 10_000;
+    private static final int MAX_FILES = 10_000;
     private static final String MEMORY = "memory";
 
     private final Settings settings;
@@ -70,16 +70,16 @@ final class DiffRoutes {
                                 + "' and name both snapshots");
             }
             CompletionStage<Map<String, String>> later = other != null
-                    ? CompletableFuture.completedStage(held(SnapshotDesk.find(picture, other)))
+                    ? CompletableFuture.completedStage(savedManifests(SnapshotDesk.find(picture, other)))
                     : member.snapshots()
                             .keep(picture, vm, new Keeping(before.spec().linux() != null, true, 0))
                             .thenApply(now -> manifests(now.spec()));
             return later.thenCompose(
-                    after -> oneAtATime.run(() -> member.withFiles(() -> compare(held(before), after))));
+                    after -> oneAtATime.run(() -> member.withFiles(() -> compare(savedManifests(before), after))));
         });
     }
 
-    private static Map<String, String> held(SnapshotEntry snapshot) {
+    private static Map<String, String> savedManifests(SnapshotEntry snapshot) {
         Map<String, String> parts = manifests(snapshot.spec());
         parts.keySet().removeIf(name -> snapshot.part() != null && !name.equals(MEMORY));
         return parts;
@@ -122,14 +122,14 @@ final class DiffRoutes {
                 notes.add("its files are not compared: " + e.getMessage());
             }
         }
-        if (files.size() > MOST_FILES) {
-            notes.add((files.size() - MOST_FILES) + " more files have changed");
+        if (files.size() > MAX_FILES) {
+            notes.add((files.size() - MAX_FILES) + " more files have changed");
         }
-        return new PartDiff(name, bytes, files.stream().limit(MOST_FILES).toList(), List.copyOf(notes));
+        return new PartDiff(name, bytes, files.stream().limit(MAX_FILES).toList(), List.copyOf(notes));
     }
 
     private Map<String, Stamp> files(ChunkId root, RingTier ring, Set<String> notes) throws IOException {
-        try (WorkFolder work = WorkFolder.make(settings)) {
+        try (TempDirectory work = TempDirectory.create(settings)) {
             if (FreeSpaceReserve.missing(
                             work.path(), ManifestStore.read(root, ring).dataBytes())
                     > 0) {

@@ -26,7 +26,7 @@ import java.util.stream.Collectors;
 /** Handles the API request for events. It merges the event logs of all live hosts in time order. */
 final class EventRoutes {
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
-    private static final Pattern PLACE = Pattern.compile("([a-z0-9-]{1,60}):([0-9]{1,18})");
+    private static final Pattern CURSOR_PART = Pattern.compile("([a-z0-9-]{1,60}):([0-9]{1,18})");
 
     private final Supplier<Member> node;
 
@@ -111,7 +111,7 @@ final class EventRoutes {
             String name = event.name();
             if (event.kind().equals("vm") || event.vmId() != null) {
                 earlier.put(name, picture.vms().containsKey(name) && !Objects.equals(event.vmId(), picture.idOf(name)));
-            } else if (!event.kind().equals("request") || !RequestWords.isAboutVm(event.text(), name)) {
+            } else if (!event.kind().equals("request") || !RequestDescriptions.isAboutVm(event.text(), name)) {
                 continue;
             }
             if (earlier.getOrDefault(name, false)) {
@@ -135,7 +135,7 @@ final class EventRoutes {
         Map<String, Long> known = new TreeMap<>();
         for (String place :
                 cursor == null || cursor.isEmpty() || cursor.equals("all") ? new String[0] : cursor.split(",", -1)) {
-            Matcher parts = PLACE.matcher(place);
+            Matcher parts = CURSOR_PART.matcher(place);
             if (!parts.matches()) {
                 throw new ClusterException(
                         ErrorCode.USAGE,

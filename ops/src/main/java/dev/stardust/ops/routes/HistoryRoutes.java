@@ -58,7 +58,7 @@ final class HistoryRoutes {
                 .on(
                         Deployments.ROLL_BACK,
                         call -> rollBack(call.word("deployment"), call.body().revision(), call.job()))
-                .on(Deployments.QUOTA, call -> limit(call.word("deployment"), call.body()))
+                .on(Deployments.QUOTA, call -> setQuota(call.word("deployment"), call.body()))
                 .on(Deployments.REMOVE, call -> remove(call.word("deployment"), call.is("force")));
     }
 
@@ -179,7 +179,7 @@ final class HistoryRoutes {
             Revision last = all.lastEntry().getValue();
             Map<String, Integer> both = new TreeMap<>(last.counts());
             both.putAll(counts);
-            return again(
+            return redeploy(
                     last,
                     both,
                     counts.keySet(),
@@ -190,21 +190,21 @@ final class HistoryRoutes {
 
     private CompletionStage<Plan> rollBack(String name, Integer number, Job job) {
         return history(name).thenCompose(all -> {
-            Integer wanted = number == null ? before(all) : number;
+            Integer wanted = number == null ? previousRevision(all) : number;
             if (wanted == null || !all.containsKey(wanted)) {
                 throw new ClusterException(
                         ErrorCode.NOT_FOUND,
                         "deployment " + name + " has no " + (number == null ? "earlier revision" : "revision " + number)
                                 + ": see 'stardust deployment history " + name + "'");
             }
-            return again(all.get(wanted), all.get(wanted).counts(), Set.of(), "rollback to " + wanted, job);
+            return redeploy(all.get(wanted), all.get(wanted).counts(), Set.of(), "rollback to " + wanted, job);
         });
     }
 
     /**
      * Returns the latest revision that differs from the current one, or null. A rolled-back update repeats a revision.
      */
-    static Integer before(NavigableMap<Integer, Revision> all) {
+    static Integer previousRevision(NavigableMap<Integer, Revision> all) {
         Revision now = all.lastEntry().getValue();
         return all.descendingMap().entrySet().stream()
                 .filter(old -> !Arrays.equals(old.getValue().packed(), now.packed())
@@ -214,13 +214,13 @@ final class HistoryRoutes {
                 .orElse(null);
     }
 
-    private CompletionStage<Plan> again(
+    private CompletionStage<Plan> redeploy(
             Revision file, Map<String, Integer> counts, Set<String> scaled, String note, Job job) {
         return deployments.deployAgain(
                 Revision.of(file.file(), file.text(), counts, note, true, Set.of()), scaled, job);
     }
 
-    private CompletionStage<Limits> limit(String name, Limits wanted) {
+    private CompletionStage<Limits> setQuota(String name, Limits wanted) {
         Names.require("a deployment", name);
         if ((wanted.vms() != null && wanted.vms() < 0) || (wanted.memoryMib() != null && wanted.memoryMib() < 0)) {
             throw new ClusterException(

@@ -32,7 +32,7 @@ import java.util.function.Supplier;
 
 /** Handles the API requests that drain a host, cancel a drain, and remove a host from the cluster. */
 final class HostRoutes {
-    private static final Duration LOOK_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration POLL_TIMEOUT = Duration.ofSeconds(2);
 
     private final Settings settings;
     private final Supplier<Member> node;
@@ -150,7 +150,7 @@ final class HostRoutes {
                         .<Migrations.Command, MigrationProgress>ask(
                                 host,
                                 Migrations.NAME,
-                                LOOK_TIMEOUT,
+                                POLL_TIMEOUT,
                                 "reading the result of a migration",
                                 replyTo -> new Migrations.GetProgress(last.attempt(), replyTo))
                         .handle((progress, failure) -> "its last migration failed"

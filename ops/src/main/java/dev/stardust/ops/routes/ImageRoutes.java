@@ -43,10 +43,10 @@ import java.util.function.Supplier;
 /** Handles the API requests that list, inspect, tag, import and remove images. */
 final class ImageRoutes {
     private final Settings settings;
-    private final UploadFolder uploads;
+    private final UploadStore uploads;
     private final Supplier<Member> node;
 
-    ImageRoutes(Settings settings, UploadFolder uploads, Supplier<Member> node) {
+    ImageRoutes(Settings settings, UploadStore uploads, Supplier<Member> node) {
         this.settings = settings;
         this.uploads = uploads;
         this.node = node;
@@ -82,7 +82,7 @@ final class ImageRoutes {
                     origin.steps().stream()
                             .map(step -> new Step(step.made(), step.by(), step.comment()))
                             .toList(),
-                    sharing(picture, name, image),
+                    aliases(picture, name, image),
                     use.vms(image),
                     use.bases(image));
         });
@@ -93,7 +93,7 @@ final class ImageRoutes {
     }
 
     /** Returns the other names of the same disk. */
-    private static List<String> sharing(Picture picture, String name, ImageEntry image) {
+    private static List<String> aliases(Picture picture, String name, ImageEntry image) {
         return picture.all(Kind.IMAGES).entrySet().stream()
                 .filter(other -> !other.getKey().equals(name)
                         && other.getValue().manifest().equals(image.manifest()))
@@ -118,21 +118,21 @@ final class ImageRoutes {
     }
 
     private CompletionStage<Named> remove(String name, boolean unused) {
-        return forget(node.get(), Kind.IMAGES, "image", name, (picture, image) -> {
+        return removeEntry(node.get(), Kind.IMAGES, "image", name, (picture, image) -> {
             if (unused && !ImageUse.of(picture).isFree(image)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
                         "cannot remove image " + name + " as unused: a VM, base or snapshot uses it now");
             }
             // All names of a disk share its prefetch list.
-            return sharing(picture, name, image).isEmpty()
+            return aliases(picture, name, image).isEmpty()
                     ? List.of(Kind.FIRST_READS.delete(image.manifest()))
                     : List.of();
         });
     }
 
     /** Removes an image or base by name. VMs refer to its content and not to its name, so they are unaffected. */
-    static <T> CompletionStage<Named> forget(
+    static <T> CompletionStage<Named> removeEntry(
             Member member, Kind<T> kind, String what, String name, BiFunction<Picture, T, List<Op>> with) {
         return member.catalog().change("removing " + what + " " + name, picture -> {
             T there = picture.require(kind, what, name);
@@ -169,13 +169,13 @@ final class ImageRoutes {
                 .thenApplyAsync(
                         picture -> {
                             requireFree(picture, request.name(), null);
-                            return store(new RingFiles(member), file, file.toString(), boot, picture, job);
+                            return store(new ChunkedFileWriter(member), file, file.toString(), boot, picture, job);
                         },
                         member.blocking())
-                .thenCompose(stored -> enter(request.name(), stored))
+                .thenCompose(stored -> register(request.name(), stored))
                 .thenApplyAsync(
                         imported -> {
-                            uploads.forget(file);
+                            uploads.deleteIfUploaded(file);
                             return imported;
                         },
                         member.blocking());
@@ -186,12 +186,12 @@ final class ImageRoutes {
      *
      * @param known the file's name in messages to the user
      */
-    Stored store(RingFiles ring, Path file, String known, BootRequest boot, Picture picture, Job job) {
+    Stored store(ChunkedFileWriter ring, Path file, String known, BootRequest boot, Picture picture, Job job) {
         if (boot.kernel() != null) {
             KernelRoutes.require(picture, boot.kernel());
         }
         Path temporary = Member.temporary(settings);
-        try (WorkFolder work = WorkFolder.make(settings);
+        try (TempDirectory work = TempDirectory.create(settings);
                 DiskFile given = DiskFile.open(file, known, temporary);
                 DiskFile data = given.forGuests(temporary)) {
             BootPlan plan = BootPlan.of(boot, data, picture.kernels(), work.path());
@@ -216,7 +216,7 @@ final class ImageRoutes {
         }
     }
 
-    private static ImageBoot own(RingFiles ring, BootPlan plan) throws IOException {
+    private static ImageBoot own(ChunkedFileWriter ring, BootPlan plan) throws IOException {
         ImageBoot boot = plan.boot();
         ImageBoot.Own own = new ImageBoot.Own(
                 plan.own().version(),
@@ -226,7 +226,7 @@ final class ImageRoutes {
     }
 
     /** Registers a stored image under a name. */
-    CompletionStage<Imported> enter(String name, Stored stored) {
+    CompletionStage<Imported> register(String name, Stored stored) {
         ImportResult disk = stored.disk();
         ImageEntry image =
                 new ImageEntry(disk.root().hex(), disk.sizeBytes(), disk.sha256(), stored.boot(), stored.origin());

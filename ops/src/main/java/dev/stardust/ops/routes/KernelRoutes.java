@@ -38,10 +38,10 @@ final class KernelRoutes {
     private static final int MAX_NAME = 40;
 
     private final Settings settings;
-    private final UploadFolder uploads;
+    private final UploadStore uploads;
     private final Supplier<Member> node;
 
-    KernelRoutes(Settings settings, UploadFolder uploads, Supplier<Member> node) {
+    KernelRoutes(Settings settings, UploadStore uploads, Supplier<Member> node) {
         this.settings = settings;
         this.uploads = uploads;
         this.node = node;
@@ -106,27 +106,27 @@ final class KernelRoutes {
         return member.catalog()
                 .current()
                 .thenApplyAsync(
-                        picture -> store(new RingFiles(member), request.name(), file, modules, picture, job),
+                        picture -> store(new ChunkedFileWriter(member), request.name(), file, modules, picture, job),
                         member.blocking())
-                .thenCompose(this::enter);
+                .thenCompose(this::register);
     }
 
     private record Stored(String name, KernelEntry kernel) {}
 
-    private Stored store(RingFiles ring, String asked, Path file, Path tree, Picture picture, Job job) {
+    private Stored store(ChunkedFileWriter ring, String asked, Path file, Path tree, Picture picture, Job job) {
         if (asked != null) {
             requireNew(picture, asked);
         }
-        try (WorkFolder work = WorkFolder.make(settings)) {
+        try (TempDirectory work = TempDirectory.create(settings)) {
             KernelParts parts = KernelParts.of(file, tree, work.path());
             String name = asked != null ? asked : nameOf(parts.version());
             requireNew(picture, name);
             StoredFile kernel = ring.put(parts.kernel().file(), job::progress);
             StoredFile modules = parts.modules() == null ? null : ring.put(parts.modules(), job::progress);
             String origin = Names.printable(file.getFileName().toString());
-            uploads.forget(file);
+            uploads.deleteIfUploaded(file);
             if (tree != null) {
-                uploads.forget(tree);
+                uploads.deleteIfUploaded(tree);
             }
             return new Stored(name, new KernelEntry(parts.version(), kernel, modules, origin));
         } catch (IOException e) {
@@ -146,7 +146,7 @@ final class KernelRoutes {
         }
     }
 
-    private CompletionStage<Kernel> enter(Stored named) {
+    private CompletionStage<Kernel> register(Stored named) {
         return node.get().catalog().change("registering kernel " + named.name(), picture -> {
             requireNew(picture, named.name());
             boolean first = picture.kernels().standard() == null;

@@ -31,15 +31,15 @@ import java.util.function.Supplier;
 
 /** Handles the API requests that start, monitor and cancel live migrations. */
 final class MigrationRoutes {
-    private static final Duration LOOK_TIMEOUT = Duration.ofSeconds(2);
-    private static final Duration LOOK_EVERY = Duration.ofMillis(100);
+    private static final Duration POLL_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
 
     /** The poll interval from the final round on, so that the client learns of the result at once. */
-    private static final Duration LOOK_AT_END = Duration.ofMillis(10);
+    private static final Duration FINAL_POLL_INTERVAL = Duration.ofMillis(10);
 
     private static final int UNANSWERED_LIMIT = 300;
-    private static final int MOST_DOWNTIME_MS = 10_000;
-    private static final int MOST_MIBS = 99_999;
+    private static final int MAX_DOWNTIME_MS = 10_000;
+    private static final int MAX_MIBS = 99_999;
 
     private final Supplier<Member> node;
 
@@ -49,15 +49,16 @@ final class MigrationRoutes {
 
     void addTo(Routes routes) {
         routes.on(
-                Vms.MIGRATE, call -> migrate(call.word("vm"), call.body().to(), null, terms(call.body()), call.job()));
+                Vms.MIGRATE,
+                call -> migrate(call.word("vm"), call.body().to(), null, options(call.body()), call.job()));
         routes.on(Vms.CANCEL_MIGRATION, call -> cancel(call.word("vm")));
     }
 
-    private static Terms terms(Vms.Migrate asked) {
+    private static Terms options(Vms.Migrate asked) {
         return new Terms(
-                within("the downtime in ms", asked.maxDowntimeMs(), MOST_DOWNTIME_MS),
+                within("the downtime in ms", asked.maxDowntimeMs(), MAX_DOWNTIME_MS),
                 within("the timeout in s", asked.timeoutS(), Terms.LONGEST_S),
-                within("the bandwidth in MiB/s", asked.mibPerSecond(), MOST_MIBS));
+                within("the bandwidth in MiB/s", asked.mibPerSecond(), MAX_MIBS));
     }
 
     private static int within(String what, Integer value, int most) {
@@ -77,14 +78,14 @@ final class MigrationRoutes {
                     .<Migrations.Command, Migrations.Answer>ask(
                             source,
                             Migrations.NAME,
-                            LOOK_TIMEOUT,
+                            POLL_TIMEOUT,
                             "cancelling the migration",
                             replyTo -> new Migrations.Cancel(vm, replyTo))
                     .thenCompose(answer -> {
                         if (answer.code() != null) {
                             throw new ClusterException(answer.code(), answer.message());
                         }
-                        return stayed(member, vm, source, 0);
+                        return awaitCancelled(member, vm, source, 0);
                     });
         });
     }
@@ -101,7 +102,7 @@ final class MigrationRoutes {
         }
     }
 
-    private static CompletionStage<Named> stayed(Member member, String vm, String source, int looks) {
+    private static CompletionStage<Named> awaitCancelled(Member member, String vm, String source, int looks) {
         return member.catalog().current().thenCompose(picture -> {
             if (!picture.placed(vm).host().equals(source)) {
                 throw new ClusterException(
@@ -114,7 +115,7 @@ final class MigrationRoutes {
             }
             return picture.goingTo(vm).isEmpty()
                     ? CompletableFuture.completedStage(new Named(vm))
-                    : Hosts.later(LOOK_EVERY, () -> stayed(member, vm, source, looks + 1));
+                    : Hosts.later(POLL_INTERVAL, () -> awaitCancelled(member, vm, source, looks + 1));
         });
     }
 
@@ -135,7 +136,7 @@ final class MigrationRoutes {
             Attempt attempt = new Attempt(UUID.randomUUID().toString(), vm, place.host(), target, place.epoch());
             return member.leader()
                     .decide("reserving capacity on " + toHost, replyTo -> new Move(attempt, why, terms, replyTo))
-                    .thenCompose(moving -> new Following(member, attempt, picture.hostName(target), job).look(0))
+                    .thenCompose(moving -> new ProgressPoller(member, attempt, picture.hostName(target), job).poll(0))
                     .thenApply(done -> {
                         member.keepers()
                                 .events()
@@ -152,19 +153,19 @@ final class MigrationRoutes {
     }
 
     /** Polls the progress of one migration until it finishes. */
-    private record Following(Member member, Attempt attempt, String toName, Job job) {
+    private record ProgressPoller(Member member, Attempt attempt, String toName, Job job) {
         /** Polls the source host. A source that is unreachable for a while does not fail the migration. */
-        private CompletionStage<Migration> look(int unanswered) {
+        private CompletionStage<Migration> poll(int unanswered) {
             return member.hosts()
                     .<Migrations.Command, MigrationProgress>ask(
                             attempt.source(),
                             Migrations.NAME,
-                            LOOK_TIMEOUT,
+                            POLL_TIMEOUT,
                             "reading the progress of the migration",
                             replyTo -> new Migrations.GetProgress(attempt.id(), replyTo))
                     .handle((progress, failure) -> {
                         if (failure == null && progress.known()) {
-                            return told(progress);
+                            return onProgress(progress);
                         }
                         if (unanswered > UNANSWERED_LIMIT) {
                             throw new ClusterException(
@@ -175,16 +176,16 @@ final class MigrationRoutes {
                         }
                         return failure == null
                                 ? outcomeFromRegistry(unanswered)
-                                : Hosts.later(LOOK_EVERY, () -> look(unanswered + 1));
+                                : Hosts.later(POLL_INTERVAL, () -> poll(unanswered + 1));
                     })
                     .thenCompose(stage -> stage);
         }
 
-        private CompletionStage<Migration> told(MigrationProgress progress) {
+        private CompletionStage<Migration> onProgress(MigrationProgress progress) {
             Migration soFar = describe(progress);
             job.partial(soFar);
             if (!progress.ended()) {
-                return Hosts.later(progress.last() ? LOOK_AT_END : LOOK_EVERY, () -> look(0));
+                return Hosts.later(progress.last() ? FINAL_POLL_INTERVAL : POLL_INTERVAL, () -> poll(0));
             }
             if (!progress.outcome().equals(Effect.Outcome.MOVED.name())) {
                 throw new ClusterException(
@@ -208,7 +209,7 @@ final class MigrationRoutes {
                             "VM " + attempt.vm()
                                     + " was not moved: the node on its host was restarted during the migration");
                 }
-                return Hosts.later(LOOK_EVERY, () -> look(unanswered + 1));
+                return Hosts.later(POLL_INTERVAL, () -> poll(unanswered + 1));
             });
         }
 
@@ -238,10 +239,10 @@ final class MigrationRoutes {
                     rounds.stream().mapToLong(Round::bytes).sum(),
                     progress.estimateMs(),
                     progress.slowedPercent(),
-                    going(progress.going()));
+                    currentRound(progress.going()));
         }
 
-        private static Vms.Going going(RoundSoFar round) {
+        private static Vms.Going currentRound(RoundSoFar round) {
             return round == null ? null : new Vms.Going(round.round(), round.percent(), round.leftMs());
         }
     }

@@ -57,7 +57,7 @@ final class RegistryRoutes {
     private static final int AT_ONCE = 4;
 
     private final Settings settings;
-    private final UploadFolder uploads;
+    private final UploadStore uploads;
     private final Supplier<Member> node;
     private final ImageRoutes images;
     private final LayerCache layers;
@@ -70,7 +70,7 @@ final class RegistryRoutes {
         return thread;
     });
 
-    RegistryRoutes(Settings settings, UploadFolder uploads, Supplier<Member> node, ImageRoutes images) {
+    RegistryRoutes(Settings settings, UploadStore uploads, Supplier<Member> node, ImageRoutes images) {
         this.settings = settings;
         this.uploads = uploads;
         this.node = node;
@@ -82,14 +82,14 @@ final class RegistryRoutes {
     void addTo(Routes routes) {
         routes.on(Images.SEEK, call -> {
                     String name = call.all("name").stream().findFirst().orElse("");
-                    return node.get().catalog().shown().thenApply(picture -> seek(picture, name, call.is("remote")));
+                    return node.get().catalog().shown().thenApply(picture -> resolve(picture, name, call.is("remote")));
                 })
                 .on(Images.PULL, call -> pull(call.body(), call.job()))
                 .on(Images.PUSH, call -> push(call.word("image"), call.body()))
                 .on(Images.ARCHIVE, call -> archive(call.word("image")));
     }
 
-    private Sought seek(Picture picture, String name, boolean remote) {
+    private Sought resolve(Picture picture, String name, boolean remote) {
         Map<String, ImageEntry> all = picture.all(Kind.IMAGES);
         ImageEntry local = remote ? null : all.get(name);
         if (local != null && local.reference() == null) {
@@ -129,7 +129,7 @@ final class RegistryRoutes {
                 .thenComposeAsync(
                         picture -> {
                             ImageRoutes.requireFree(picture, name, reference.toString());
-                            try (WorkFolder work = WorkFolder.make(settings)) {
+                            try (TempDirectory work = TempDirectory.create(settings)) {
                                 Path layout = Files.createDirectory(work.path().resolve("layout"));
                                 RemoteImage image =
                                         RemoteImage.find(reference, sources, logins(request.logins()), layout, web);
@@ -163,11 +163,11 @@ final class RegistryRoutes {
         try {
             image.fetch(layers, job::progress);
             BootRequest starts = boot == null ? BootRequest.AUTO : boot;
-            stored = images.store(new RingFiles(member), layout, reference.toString(), starts, picture, job);
+            stored = images.store(new ChunkedFileWriter(member), layout, reference.toString(), starts, picture, job);
         } finally {
             layers.trim();
         }
-        return images.enter(name, stored.of(reference.toString(), image.digest()));
+        return images.register(name, stored.of(reference.toString(), image.digest()));
     }
 
     private static Imported unchanged(ImageEntry there, Reference reference) {
@@ -211,12 +211,12 @@ final class RegistryRoutes {
             throw new ClusterException(
                     ErrorCode.USAGE, "cannot push to " + target + ": the target must have a tag, not a digest");
         }
-        requireFiles(name, image);
+        requireContainerImage(name, image);
         Source home = settings.registries().home(target, request.plainHttp());
-        try (WorkFolder work = WorkFolder.make(settings)) {
+        try (TempDirectory work = TempDirectory.create(settings)) {
             Path disk = work.path().resolve("disk.raw");
             member.chunks().tier().copy(ChunkId.ofHex(image.manifest()), disk);
-            ImagePush.Pushed pushed = new ImagePush(disk, run(image.boot()), work.path())
+            ImagePush.Pushed pushed = new ImagePush(disk, ociConfig(image.boot()), work.path())
                     .to(home, target.tag(), logins(request.logins()).get(home.toString()), web);
             return new Pushed(target.toString(), pushed.digest(), pushed.sentBytes());
         } catch (IOException e) {
@@ -224,7 +224,7 @@ final class RegistryRoutes {
         }
     }
 
-    private static void requireFiles(String name, ImageEntry image) {
+    private static void requireContainerImage(String name, ImageEntry image) {
         if (image.boot() == null
                 || !ImageBoot.WHOLE_DISK.equals(image.boot().root())
                 || !image.boot().rootType().startsWith("ext")) {
@@ -243,18 +243,18 @@ final class RegistryRoutes {
     }
 
     private Archive archive(Member member, String name, ImageEntry image) {
-        requireFiles(name, image);
-        try (WorkFolder work = WorkFolder.make(settings)) {
+        requireContainerImage(name, image);
+        try (TempDirectory work = TempDirectory.create(settings)) {
             Path disk = work.path().resolve("disk.raw");
             member.chunks().tier().copy(ChunkId.ofHex(image.manifest()), disk);
             Uploads.State file = uploads.begin(
                     new Uploads.File(name + ".tar", null, UUID.randomUUID().toString(), null, 0));
             Path target = Path.of(file.path());
             try {
-                ImageArchive.write(disk, run(image.boot()), savedName(name, image), work.path(), target);
+                ImageArchive.write(disk, ociConfig(image.boot()), savedName(name, image), work.path(), target);
                 return new Archive(file.upload(), Files.size(target));
             } catch (IOException | RuntimeException e) {
-                uploads.forget(target);
+                uploads.deleteIfUploaded(target);
                 throw e;
             }
         } catch (IOException e) {
@@ -285,7 +285,7 @@ final class RegistryRoutes {
     }
 
     /** Builds the {@code config} section of an OCI image configuration. */
-    private static ObjectNode run(ImageBoot boot) {
+    private static ObjectNode ociConfig(ImageBoot boot) {
         ObjectNode run = Api.JSON.createObjectNode();
         Workload workload = boot.workload() == null ? Workload.OF_IMAGE : boot.workload();
         List<String> command = workload.command();

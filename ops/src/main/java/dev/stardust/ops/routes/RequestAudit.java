@@ -32,10 +32,11 @@ final class RequestAudit {
                 : call.body() instanceof JsonNode vm
                         ? vm.path("name").asText("")
                         : call.all(ApiServer.FILE_NAME).stream().findFirst().orElse("");
-        String action = RequestWords.of(operation, name);
+        String action = RequestDescriptions.of(operation, name);
         String by = caller(call);
-        String vmId =
-                RequestWords.isAboutVm(action, name) ? member.catalog().now().idOf(name) : null;
+        String vmId = RequestDescriptions.isAboutVm(action, name)
+                ? member.catalog().now().idOf(name)
+                : null;
         EventLog events = member.keepers().events();
         events.add("request", name, action, by, vmId);
         return work.get().whenComplete((done, failure) -> {

@@ -33,7 +33,7 @@ import java.util.function.Supplier;
  * {@link VmCloner}.
  */
 final class SnapshotRoutes {
-    private static final int LONGEST_MESSAGE = 1_000;
+    private static final int MAX_MESSAGE_LENGTH = 1_000;
 
     private final Supplier<Member> node;
     private final VmRoutes vms;
@@ -78,7 +78,7 @@ final class SnapshotRoutes {
             SnapshotEntry snapshot = SnapshotDesk.find(picture, name);
             return new Inspected(
                     describe(picture, name, snapshot),
-                    VmRoutes.made(picture, withSavedDisks(snapshot.spec()), null),
+                    VmRoutes.configuration(picture, withSavedDisks(snapshot.spec()), null),
                     snapshot.spec().state(),
                     snapshot.part() == null ? null : snapshot.part().devices());
         });
@@ -131,10 +131,10 @@ final class SnapshotRoutes {
         if (request.name() != null) {
             Names.require("a snapshot", request.name());
         }
-        if (request.message() != null && request.message().length() > LONGEST_MESSAGE) {
+        if (request.message() != null && request.message().length() > MAX_MESSAGE_LENGTH) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    "the snapshot message has more than " + LONGEST_MESSAGE + " characters: shorten it");
+                    "the snapshot message has more than " + MAX_MESSAGE_LENGTH + " characters: shorten it");
         }
         String type = request.type() == null ? "incremental" : request.type();
         boolean partial = type.equals(Part.MEMORY) || type.equals(Part.DEVICE);

@@ -42,7 +42,7 @@ import java.util.stream.Stream;
  */
 final class UpkeepRoutes {
     /** The limit for one request. */
-    private static final int MOST_MOVES = 100;
+    private static final int MAX_MOVES = 100;
 
     private final Supplier<Member> node;
     private final VmRoutes vms;
@@ -99,7 +99,7 @@ final class UpkeepRoutes {
                 .current()
                 .thenComposeAsync(
                         picture -> new Balance(member.hostDesk())
-                                .propose(picture, new Balance.Choice(Long.MIN_VALUE, breaks, Set.of()), MOST_MOVES)
+                                .propose(picture, new Balance.Choice(Long.MIN_VALUE, breaks, Set.of()), MAX_MOVES)
                                 .thenApply(proposal -> new Upkeep.Balance(
                                         ClusterSetting.REBALANCE.isOn(picture),
                                         proposal.moves().stream()

@@ -17,10 +17,10 @@ import java.util.function.Supplier;
 
 /** Handles the API requests for resumable file uploads to this node. */
 final class UploadRoutes {
-    private final UploadFolder uploads;
+    private final UploadStore uploads;
     private final Supplier<Member> node;
 
-    UploadRoutes(UploadFolder uploads, Supplier<Member> node) {
+    UploadRoutes(UploadStore uploads, Supplier<Member> node) {
         this.uploads = uploads;
         this.node = node;
     }

@@ -64,13 +64,13 @@ final class VmRoutes {
                 .on(Vms.DEVICES, call -> devices(call.word("vm")))
                 .on(Vms.START, call -> start(call.word("vm")))
                 .on(Vms.STOP, call -> stop(call, HostActor.Verb.STOP, null))
-                .on(Vms.SHUT_DOWN, call -> stop(call, HostActor.Verb.SHUT_DOWN, patienceS(call)))
+                .on(Vms.SHUT_DOWN, call -> stop(call, HostActor.Verb.SHUT_DOWN, gracePeriodS(call)))
                 .on(Vms.POWER_BUTTON, call -> stop(call, HostActor.Verb.POWER_BUTTON, null))
                 .on(Vms.BALLOON, call -> setBalloon(call.word("vm"), call.body().target()));
     }
 
     /** Returns a live host's report of its VMs, or null if it does not respond in time. */
-    private CompletionStage<Map<String, VmView>> look(Member member, String host) {
+    private CompletionStage<Map<String, VmView>> queryHost(Member member, String host) {
         return member.hostDesk().look(host).exceptionally(failure -> null);
     }
 
@@ -78,7 +78,8 @@ final class VmRoutes {
         Member member = node.get();
         return member.catalog().shown().thenCompose(picture -> {
             Map<String, CompletableFuture<Map<String, VmView>>> asked = new HashMap<>();
-            picture.living().forEach(host -> asked.put(host, look(member, host).toCompletableFuture()));
+            picture.living()
+                    .forEach(host -> asked.put(host, queryHost(member, host).toCompletableFuture()));
             return CompletableFuture.allOf(asked.values().toArray(CompletableFuture[]::new))
                     .thenApply(done -> picture.vms().keySet().stream()
                             .map(vm -> {
@@ -99,7 +100,7 @@ final class VmRoutes {
         return member.catalog().shown().thenCompose(picture -> {
             String host = picture.placed(vm).host();
             CompletionStage<Map<String, VmView>> told =
-                    picture.living().contains(host) ? look(member, host) : CompletableFuture.completedFuture(null);
+                    picture.living().contains(host) ? queryHost(member, host) : CompletableFuture.completedFuture(null);
             return told.thenApply(views -> {
                 Vm described = describe(member, picture, vm, views);
                 VmEntry entry = picture.vms().get(vm);
@@ -107,7 +108,7 @@ final class VmRoutes {
                         entry.deployment().isEmpty() ? null : DeploymentStatus.of(picture, entry.deployment());
                 return new Details(
                         described,
-                        made(picture, entry.spec(), described.hypervisor()),
+                        configuration(picture, entry.spec(), described.hypervisor()),
                         entry.passing(),
                         entry.spec().id(),
                         status == null ? null : status.revisionOf(picture, entry),
@@ -149,7 +150,7 @@ final class VmRoutes {
      *
      * @param hypervisor the hypervisor that runs the VM, or null if it is not running
      */
-    static Made made(Picture picture, ResolvedSpec spec, String hypervisor) {
+    static Made configuration(Picture picture, ResolvedSpec spec, String hypervisor) {
         Workload workload = spec.workload();
         return new Made(
                 kernel(picture, spec),
@@ -214,7 +215,7 @@ final class VmRoutes {
                 known ? view.guest().health() : null,
                 known ? view.exitCode() : null,
                 known ? view.state() : picture.stateOf(host) == HostState.DEAD ? "lost" : "unknown",
-                known ? view.reason() : silence(member, picture, host, told != null),
+                known ? view.reason() : whyUnreported(member, picture, host, told != null),
                 picture.hostName(host),
                 host,
                 placement == null ? 0 : placement.epoch(),
@@ -226,7 +227,7 @@ final class VmRoutes {
     }
 
     /** Explains why a host did not report a VM. */
-    private static String silence(Member member, Picture picture, String host, boolean answers) {
+    private static String whyUnreported(Member member, Picture picture, String host, boolean answers) {
         String name = picture.hostName(host);
         return switch (picture.stateOf(host)) {
             case STOPPED -> "the node on host " + name + " was stopped; its VMs keep running";
@@ -282,7 +283,7 @@ final class VmRoutes {
                 });
     }
 
-    private static Integer patienceS(Call<?> call) {
+    private static Integer gracePeriodS(Call<?> call) {
         return call.all(Vms.TIME).isEmpty() ? null : (int) Math.min(call.number(Vms.TIME), Integer.MAX_VALUE);
     }
 

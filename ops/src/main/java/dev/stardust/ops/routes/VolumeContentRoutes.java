@@ -29,13 +29,13 @@ import java.util.function.Supplier;
 final class VolumeContentRoutes {
 
     private final Settings settings;
-    private final UploadFolder uploads;
+    private final UploadStore uploads;
     private final Supplier<Member> node;
     private final VolumeContents contents;
     private final VolumeCloner cloner;
     private final VolumeRestorer restorer;
 
-    VolumeContentRoutes(Settings settings, UploadFolder uploads, Supplier<Member> node) {
+    VolumeContentRoutes(Settings settings, UploadStore uploads, Supplier<Member> node) {
         this.settings = settings;
         this.uploads = uploads;
         this.node = node;
@@ -128,7 +128,7 @@ final class VolumeContentRoutes {
                     .root();
             volume = new VolumeEntry(host, (int) Math.max(neededMib, wantedMib), content.hex());
         }
-        uploads.forget(file);
+        uploads.deleteIfUploaded(file);
         return volume;
     }
 

@@ -132,7 +132,7 @@ final class VolumeContents {
     /** Validates the names and the host of new volumes before any work is done, and returns the host. */
     String hostForNew(Picture picture, List<String> names, String wanted) {
         for (String name : names) {
-            VolumeRoutes.requireRight(VolumeMount.wrongName(name));
+            VolumeRoutes.requireValid(VolumeMount.wrongName(name));
             VolumeRoutes.requireNew(picture, name);
         }
         String host = wanted == null ? node.get().identity().hostId() : picture.hostNamed(wanted);

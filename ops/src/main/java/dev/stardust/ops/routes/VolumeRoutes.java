@@ -69,7 +69,7 @@ final class VolumeRoutes {
 
     private CompletionStage<Volume> create(Volumes.Create request) {
         String name = request.name();
-        requireRight(VolumeMount.wrongName(name));
+        requireValid(VolumeMount.wrongName(name));
         int sizeMib = request.size() == null ? VolumeMount.DEFAULT_SIZE_MIB : sizeMib(request.size());
         boolean replicated = isReplicated(request.durability());
         Member member = node.get();
@@ -115,7 +115,7 @@ final class VolumeRoutes {
     }
 
     static int sizeMib(String size) {
-        requireRight(VolumeMount.wrongSize(size));
+        requireValid(VolumeMount.wrongSize(size));
         return VolumeMount.sizeMib(size);
     }
 
@@ -140,7 +140,7 @@ final class VolumeRoutes {
                         "there is no snapshot " + name + ": see 'stardust volume ls --snapshots'"));
     }
 
-    static void requireRight(String wrong) {
+    static void requireValid(String wrong) {
         if (!wrong.isEmpty()) {
             throw new ClusterException(ErrorCode.USAGE, wrong);
         }

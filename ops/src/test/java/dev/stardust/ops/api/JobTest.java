@@ -19,16 +19,16 @@ class JobTest {
 
     @Test
     void aWaitingPollReturnsTheResult() {
-        CompletableFuture<Api.JobState> told = job.showWithin(HOUR_MS).toCompletableFuture();
+        CompletableFuture<Api.JobState> told = job.awaitState(HOUR_MS).toCompletableFuture();
         assertFalse(told.isDone());
         job.finish("all");
         assertEquals("all", told.join().result().asText());
-        assertTrue(job.showWithin(HOUR_MS).toCompletableFuture().isDone());
+        assertTrue(job.awaitState(HOUR_MS).toCompletableFuture().isDone());
     }
 
     @Test
     void aWaitingPollReturnsTheFailure() {
-        CompletableFuture<Api.JobState> told = job.showWithin(HOUR_MS).toCompletableFuture();
+        CompletableFuture<Api.JobState> told = job.awaitState(HOUR_MS).toCompletableFuture();
         job.fail(new ClusterException(ErrorCode.REFUSED, "no room"));
         assertEquals("no room", told.join().message());
     }
@@ -36,6 +36,6 @@ class JobTest {
     @Test
     void aPollThatTimesOutReturnsTheProgress() {
         job.progress(3, 7);
-        assertEquals(3, job.showWithin(1).toCompletableFuture().join().done());
+        assertEquals(3, job.awaitState(1).toCompletableFuture().join().done());
     }
 }

@@ -52,8 +52,8 @@ class CliHelpTest {
                 assertTrue(help.contains("\n  " + example + "\n"), help);
                 String[] args = example.substring("stardust ".length()).split(" ");
                 CommandLine parser = Main.commandLine(args);
-                List<CommandLine> parsed =
-                        parser.parseArgs(CommandWords.separated(parser, args)).asCommandLineList();
+                List<CommandLine> parsed = parser.parseArgs(GuestCommandArguments.separated(parser, args))
+                        .asCommandLineList();
                 assertTrue(
                         parsed.stream()
                                 .anyMatch(each ->

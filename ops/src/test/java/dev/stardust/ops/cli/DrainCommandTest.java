@@ -32,6 +32,6 @@ class DrainCommandTest {
                 null,
                 List.of(new Leaving("told", "moving", "b", ""), new Leaving("quick", "queued", "b", ""), waiting));
 
-        assertEquals(List.of("quick"), DrainCommand.goneUnseen(before, new Drain("a", null, List.of(waiting))));
+        assertEquals(List.of("quick"), DrainCommand.movedBetweenPolls(before, new Drain("a", null, List.of(waiting))));
     }
 }

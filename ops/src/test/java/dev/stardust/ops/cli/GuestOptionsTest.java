@@ -37,7 +37,7 @@ class GuestOptionsTest {
     })
     void separatesTheGuestCommandFromOptions(String given, String wanted) {
         String[] args = given.split(" ");
-        assertArrayEquals(wanted.split(" "), CommandWords.separated(Main.commandLine(args), args));
+        assertArrayEquals(wanted.split(" "), GuestCommandArguments.separated(Main.commandLine(args), args));
     }
 
     @Test
@@ -93,10 +93,10 @@ class GuestOptionsTest {
     @Test
     void rejectsConflictingOptions() {
         CliRun volume = CliRun.of("run", "-v", "/srv", "alpine", "-d");
-        assertEquals(InGuest.OWN_FAILURE, volume.code());
+        assertEquals(GuestSessions.OWN_FAILURE, volume.code());
         assertTrue(volume.err().contains("expected NAME:/path or ./directory:/path"), volume.err());
         CliRun kernel = CliRun.of("run", "alpine", "--kernel", "vmlinuz");
-        assertEquals(InGuest.OWN_FAILURE, kernel.code());
+        assertEquals(GuestSessions.OWN_FAILURE, kernel.code());
         assertTrue(kernel.err().contains("an IMAGE defines how it boots"), kernel.err());
         CliRun old = CliRun.of("run", "--name", "x", "--rm");
         assertEquals(CliException.USAGE, old.code());

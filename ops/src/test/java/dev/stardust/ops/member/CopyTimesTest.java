@@ -29,8 +29,8 @@ class CopyTimesTest {
 
     @Test
     void replicatesSoonAfterARingChangeAndRetriesAFailure() {
-        assertFalse(times.begins(CopyKeeper.NONE, ALL, 0));
-        assertTrue(times.begins(CopyKeeper.NONE, ALL, CopyTimes.AFTER_CHANGE_MS));
+        assertFalse(times.begins(ChunkReplicator.NONE, ALL, 0));
+        assertTrue(times.begins(ChunkReplicator.NONE, ALL, CopyTimes.AFTER_CHANGE_MS));
         times.ended(CopyTimes.AFTER_CHANGE_MS);
         assertFalse(times.begins(ALL.at(0, "full"), ALL, CopyTimes.AFTER_FAILURE_MS));
         assertTrue(times.begins(ALL.at(0, "full"), ALL, 2 * CopyTimes.AFTER_FAILURE_MS));

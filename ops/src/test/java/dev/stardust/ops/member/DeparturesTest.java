@@ -34,8 +34,8 @@ class DeparturesTest {
                 RegistryState.EMPTY.apply(1, 1, new Txn("all", List.of(), ops)).state());
 
         ClusterException refusal =
-                assertThrows(ClusterException.class, () -> Departures.requireNoneAhead(picture, "b"));
+                assertThrows(ClusterException.class, () -> Departures.requireNoMigratingVmRuns(picture, "b"));
         assertTrue(refusal.getMessage().matches("VM web was migrating to beta .*--force"), refusal::getMessage);
-        Departures.requireNoneAhead(picture, "another");
+        Departures.requireNoMigratingVmRuns(picture, "another");
     }
 }

@@ -12,10 +12,10 @@ import org.junit.jupiter.api.Test;
 class NatTest {
     @Test
     void aBridgeRequiresCapNetAdmin() {
-        assertTrue(Nat.mayMakeNetworks("Name:\tjava\nCapPrm:\t0\nCapEff:\t000001ffffffffff\n"));
-        assertTrue(Nat.mayMakeNetworks("CapEff:\t0000000000001000\n"));
-        assertFalse(Nat.mayMakeNetworks("CapEff:\t0000000000000000\nCapBnd:\t000001ffffffffff\n"));
-        assertFalse(Nat.mayMakeNetworks(""));
+        assertTrue(Nat.hasNetAdmin("Name:\tjava\nCapPrm:\t0\nCapEff:\t000001ffffffffff\n"));
+        assertTrue(Nat.hasNetAdmin("CapEff:\t0000000000001000\n"));
+        assertFalse(Nat.hasNetAdmin("CapEff:\t0000000000000000\nCapBnd:\t000001ffffffffff\n"));
+        assertFalse(Nat.hasNetAdmin(""));
     }
 
     @Test

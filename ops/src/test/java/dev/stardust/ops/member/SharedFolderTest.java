@@ -35,8 +35,8 @@ class SharedFolderTest {
 
     @Test
     void eachNodeHasItsOwnLinkedDirectoryThatIsRemovedOnClose() throws IOException {
-        try (SharedFolder a = SharedFolder.make(dir.resolve("a"), memory);
-                SharedFolder b = SharedFolder.make(dir.resolve("b"), memory)) {
+        try (SharedFolder a = SharedFolder.create(dir.resolve("a"), memory);
+                SharedFolder b = SharedFolder.create(dir.resolve("b"), memory)) {
             assertNotEquals(a.path(), b.path());
             Files.writeString(a.path().resolve("x.disk"), "x");
             assertEquals("x", Files.readString(dir.resolve("a/shared/x.disk")));
@@ -48,36 +48,36 @@ class SharedFolderTest {
 
     @Test
     void leftoversOfAKilledNodeAreRemovedAtItsRestartOrOnceItsDataIsGone() throws IOException {
-        SharedFolder killed = SharedFolder.make(dir.resolve("a"), memory);
+        SharedFolder killed = SharedFolder.create(dir.resolve("a"), memory);
         Files.writeString(killed.path().resolve("x.disk"), "x");
-        try (SharedFolder other = SharedFolder.make(dir.resolve("b"), memory)) {
+        try (SharedFolder other = SharedFolder.create(dir.resolve("b"), memory)) {
             assertTrue(Files.exists(killed.path().resolve("x.disk")), "its node may be running");
             assertNotEquals(killed.path(), other.path());
         }
-        SharedFolder again = SharedFolder.make(dir.resolve("a"), memory);
+        SharedFolder again = SharedFolder.create(dir.resolve("a"), memory);
         assertEquals(killed.path(), again.path());
         assertFalse(Files.exists(again.path().resolve("x.disk")));
 
         SharedFolder.removeLeft(dir.resolve("a"));
         SharedFolder.removeLeft(dir.resolve("a"));
         assertEquals(List.of(), folders());
-        SharedFolder.make(dir.resolve("a"), memory);
+        SharedFolder.create(dir.resolve("a"), memory);
         Files.delete(dir.resolve("a/shared"));
         Files.delete(dir.resolve("a"));
         Files.createDirectory(memory.resolve("stardust-being-made"));
-        SharedFolder.make(dir.resolve("b"), memory).close();
+        SharedFolder.create(dir.resolve("b"), memory).close();
         assertEquals(List.of(memory.resolve("stardust-being-made")), folders());
     }
 
     @Test
     void survivingWorkersKeepTheSameDirectoryAfterARestart() throws IOException {
         Files.createDirectories(dir.resolve("a/workers/w-1"));
-        SharedFolder before = SharedFolder.make(dir.resolve("a"), memory);
+        SharedFolder before = SharedFolder.create(dir.resolve("a"), memory);
         Files.writeString(before.path().resolve("x.disk"), "x");
         Object inode = Files.getAttribute(before.path(), "unix:ino");
         before.close();
         assertFalse(Files.exists(before.path().resolve("x.disk")));
-        SharedFolder after = SharedFolder.make(dir.resolve("a"), memory);
+        SharedFolder after = SharedFolder.create(dir.resolve("a"), memory);
         assertEquals(inode, Files.getAttribute(after.path(), "unix:ino"), "they may read in no other");
         SharedFolder.removeLeft(dir.resolve("a"));
         assertEquals(List.of(), folders());

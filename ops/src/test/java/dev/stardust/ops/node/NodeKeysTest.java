@@ -54,9 +54,10 @@ class NodeKeysTest {
         Settings settings = settings("member");
         NodeKeys keys = secured(settings);
         Authority first = keys.authority();
-        Securing securing = new Securing(
+        AuthorityInstaller securing = new AuthorityInstaller(
                 settings,
-                new Seat(settings, keys, new Identity("member-1", "cluster", "member-1"), WorkerLauncher.processes()),
+                new ClusterSession(
+                        settings, keys, new Identity("member-1", "cluster", "member-1"), WorkerLauncher.processes()),
                 keys);
         String second = Authority.make("cluster", Instant.now()).secretText();
 
@@ -114,7 +115,7 @@ class NodeKeysTest {
 
         NodeKeys keys = new NodeKeys(settings, "");
         assertEquals(TlsStage.SPEAKS, keys.stage());
-        Securing securing = new Securing(settings, null, keys);
+        AuthorityInstaller securing = new AuthorityInstaller(settings, null, keys);
         securing.step(new Clusters.Step("accepts", null));
         assertEquals(TlsStage.SPEAKS, keys.stage());
         assertEquals(

@@ -16,7 +16,7 @@ class HistoryRoutesTest {
         for (String text : files) {
             all.put(all.size() + 1, Revision.of("f.yaml", text, Map.of(), "", false, Set.of()));
         }
-        return HistoryRoutes.before(all);
+        return HistoryRoutes.previousRevision(all);
     }
 
     @Test

@@ -34,10 +34,10 @@ import java.util.stream.Stream;
  * migration would send.
  */
 public record Balance(HostDesk hosts) {
-    private static final Duration LOOK_TIMEOUT = Duration.ofSeconds(5);
+    private static final Duration MEASURE_TIMEOUT = Duration.ofSeconds(5);
 
     /** The maximum number of VMs that are measured for one plan. */
-    private static final int MOST_MEASURED = 200;
+    private static final int MAX_MEASURED = 200;
 
     /**
      * The proposed migrations.
@@ -111,7 +111,7 @@ public record Balance(HostDesk hosts) {
         Map<String, Candidate> measured = new ConcurrentSkipListMap<>();
         List<CompletableFuture<?>> asked = new ArrayList<>();
         guessed.forEach((name, guess) -> {
-            if (sources.contains(guess.host()) && !choice.spared().contains(name) && asked.size() < MOST_MEASURED) {
+            if (sources.contains(guess.host()) && !choice.spared().contains(name) && asked.size() < MAX_MEASURED) {
                 VmEntry vm = picture.vms().get(name);
                 fixedBy(picture, vm)
                         .or(() -> Optional.of("another VM is configured to run on the same host as this one")
@@ -145,7 +145,7 @@ public record Balance(HostDesk hosts) {
             }
             return hosts.<DeviceReports>ask(
                             host,
-                            LOOK_TIMEOUT,
+                            MEASURE_TIMEOUT,
                             "measuring the memory use of VM " + name,
                             told -> new GuestRequest.LookAtDevices(name, told))
                     .thenApply(devices -> {

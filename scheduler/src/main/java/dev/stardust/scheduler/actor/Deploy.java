@@ -11,33 +11,33 @@ import org.apache.pekko.actor.typed.ActorRef;
  * A scheduler request to deploy a set of VMs, all or none.
  *
  * @param deployment the name of the deployment; empty for a standalone VM
- * @param packedVms the desired VMs, compressed by {@link Packed}
+ * @param packedVms the desired VMs, compressed by {@link CompressedVmList}
  */
 public record Deploy(String deployment, byte[] packedVms, DeployOptions options, ActorRef<Scheduler.Decided> replyTo)
-        implements Wish, ClusterMessage {
+        implements SchedulerRequest, ClusterMessage {
     /**
      * Creates the request. The VMs are compressed, because a thousand similar entries would otherwise exceed the
      * message size limit.
      */
     public static Deploy of(
             String deployment, List<VmEntry> vms, DeployOptions options, ActorRef<Scheduler.Decided> replyTo) {
-        return new Deploy(deployment, Packed.of(vms), options, replyTo);
+        return new Deploy(deployment, CompressedVmList.of(vms), options, replyTo);
     }
 
     @Override
-    public WishPlan plan(Picture picture) {
+    public RequestPlan plan(Picture picture) {
         return plan(picture, newId());
     }
 
     @Override
-    public WishPlan plan(Picture picture, String id) {
-        DeploymentPlan plan = DeploymentPlan.of(picture, deployment, Packed.open(packedVms), options);
+    public RequestPlan plan(Picture picture, String id) {
+        DeploymentPlan plan = DeploymentPlan.of(picture, deployment, CompressedVmList.open(packedVms), options);
         Rollout rollout = plan.rollout(id);
-        return new WishPlan(
+        return new RequestPlan(
                 plan.changes().stream().map(VmChange::vm).collect(Collectors.toSet()),
                 plan.changes(),
                 plan.change(rollout),
-                (catalog, hosts, progress) -> new Deployment(catalog, hosts, rollout, progress).run());
+                (catalog, hosts, progress) -> new RolloutExecutor(catalog, hosts, rollout, progress).run());
     }
 
     @Override

@@ -134,7 +134,7 @@ public final class DeploymentPlan {
         plan.revision = plan.addsRevision() ? plan.previous + 1 : plan.previous;
         plan.steps.replaceAll(step -> new Step(step.change(), plan.numbered(step), step.before(), step.place()));
         plan.requireQuota();
-        if (options.update() != null || wanted.stream().anyMatch(DeploymentPlan::isLookedAfter)) {
+        if (options.update() != null || wanted.stream().anyMatch(DeploymentPlan::hasPolicies)) {
             picture.requireUpgraded();
         }
         if (options.plan() != null && !options.plan().equals(plan.id())) {
@@ -146,7 +146,7 @@ public final class DeploymentPlan {
         return plan;
     }
 
-    private static boolean isLookedAfter(VmEntry vm) {
+    private static boolean hasPolicies(VmEntry vm) {
         return vm.rules() != null
                 || vm.spec().extras().volumes().stream().anyMatch(volume -> volume.replicated() != null);
     }
@@ -337,7 +337,7 @@ public final class DeploymentPlan {
                         id,
                         RolloutEntry.State.UPDATING,
                         options.update(),
-                        stored ? Packed.of(changes()) : null,
+                        stored ? CompressedVmList.of(changes()) : null,
                         previous,
                         revision,
                         picture.find(Kind.DEPLOYMENTS, deployment).orElse(null),
@@ -381,7 +381,7 @@ public final class DeploymentPlan {
                     Kind.DEPLOYMENTS.put(deployment, "{\"vms\":" + volumes.vms().size() + "}"));
         }
         if (revision != previous) {
-            then.addAll(Rollout.keeping(picture, deployment, revision, options.revision()));
+            then.addAll(Rollout.addRevision(picture, deployment, revision, options.revision()));
         }
         return new Change<>(when, then, this);
     }

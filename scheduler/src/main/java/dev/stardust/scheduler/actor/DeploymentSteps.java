@@ -20,14 +20,14 @@ import java.util.Set;
  */
 final class DeploymentSteps {
     /** Limits on the number and length of reported failures, so that the report fits in one message. */
-    private static final int MOST_TOLD = 20;
+    private static final int MAX_FAILURES = 20;
 
-    private static final int LONGEST_TOLD = 2_500;
+    private static final int MAX_FAILURE_LENGTH = 2_500;
 
     /** Limits on the progress lines kept for clients, which poll ten times a second. */
-    private static final int MOST_NEWS = 50;
+    private static final int MAX_PROGRESS_LINES = 50;
 
-    private static final int LONGEST_NEWS = 200;
+    private static final int MAX_PROGRESS_LENGTH = 200;
 
     /** The kinds of request to a host. */
     enum Verb {
@@ -44,7 +44,7 @@ final class DeploymentSteps {
     }
 
     /** A request to a host about one VM. */
-    record Order(Verb verb, DeploymentPlan.Step step) {}
+    record HostRequest(Verb verb, DeploymentPlan.Step step) {}
 
     private enum Phase {
         STARTING,
@@ -59,22 +59,22 @@ final class DeploymentSteps {
     }
 
     private final List<DeploymentPlan.Step> steps;
-    private final Set<Order> pending = new HashSet<>();
+    private final Set<HostRequest> pending = new HashSet<>();
     private final List<VmReply> failures = new ArrayList<>();
-    private final Deque<Order> waiting = new ArrayDeque<>();
+    private final Deque<HostRequest> waiting = new ArrayDeque<>();
     private final Set<DeploymentPlan.Step> changed = new LinkedHashSet<>();
     private final List<String> notRolledBack = new ArrayList<>();
-    private final Deque<String> news = new ArrayDeque<>();
+    private final Deque<String> progressLines = new ArrayDeque<>();
     private final Update update;
 
     /** The total in progress lines. Unchanged VMs get no line, so they are not counted. */
-    private final long toGetWell;
+    private final long expectedHealthy;
 
     private Phase phase = Phase.STARTING;
-    private String kept = "";
+    private String outcome = "";
     private int done;
-    private int well;
-    private boolean wentBack;
+    private int healthy;
+    private boolean rolledBack;
     private boolean hasHalted;
 
     DeploymentSteps(List<DeploymentPlan.Step> steps) {
@@ -85,14 +85,14 @@ final class DeploymentSteps {
     DeploymentSteps(List<DeploymentPlan.Step> steps, Update update) {
         this.steps = List.copyOf(steps);
         this.update = update;
-        toGetWell = steps.stream()
+        expectedHealthy = steps.stream()
                 .map(step -> step.change().kind())
                 .filter(kind -> kind == VmChange.Kind.NEW || kind == VmChange.Kind.RESTART)
                 .count();
     }
 
     /** Returns the first requests. */
-    List<Order> begin() {
+    List<HostRequest> begin() {
         return order(Map.of(VmChange.Kind.NEW, Verb.START));
     }
 
@@ -102,7 +102,7 @@ final class DeploymentSteps {
      * @param reached the VMs that the earlier leader may have changed
      * @param failure the VM and the reason for which it was rolling back, or null
      */
-    List<Order> resume(List<DeploymentPlan.Step> reached, String failure) {
+    List<HostRequest> resume(List<DeploymentPlan.Step> reached, String failure) {
         if (update != null) {
             changed.addAll(reached);
         }
@@ -111,7 +111,7 @@ final class DeploymentSteps {
             if (changed.isEmpty()) {
                 return begin();
             }
-            done = well = (int) steps.stream()
+            done = healthy = (int) steps.stream()
                     .filter(step -> step.change().kind() == VmChange.Kind.NEW)
                     .count();
             return next();
@@ -123,7 +123,7 @@ final class DeploymentSteps {
     }
 
     /** Takes a host's response and returns the next requests. A timeout counts as a failed response. */
-    List<Order> answered(Order order, VmReply reply) {
+    List<HostRequest> answered(HostRequest order, VmReply reply) {
         if (!pending.remove(order)) {
             return List.of();
         }
@@ -140,7 +140,7 @@ final class DeploymentSteps {
         return pending.isEmpty() && waiting.isEmpty() ? next() : release();
     }
 
-    private List<Order> next() {
+    private List<HostRequest> next() {
         boolean halted = update != null && !failures.isEmpty();
         phase = switch (phase) {
             case STARTING -> failures.isEmpty() ? Phase.CHANGING : Phase.REMOVING;
@@ -149,10 +149,10 @@ final class DeploymentSteps {
             case REMOVING -> Phase.UNDOING;
             case STOPPING, UNDOING, ENDED -> Phase.ENDED;
         };
-        wentBack |= phase == Phase.GOING_BACK;
+        rolledBack |= phase == Phase.GOING_BACK;
         if (halted && phase == Phase.ENDED && !update.rollback()) {
             hasHalted = true;
-            kept = "\nthe update is halted: the VMs that it has not reached are unchanged";
+            outcome = "\nthe update is halted: the VMs that it has not reached are unchanged";
         }
         return switch (phase) {
             case REMOVING -> order(Map.of(VmChange.Kind.NEW, Verb.REMOVE));
@@ -169,28 +169,30 @@ final class DeploymentSteps {
                                 : Map.of(VmChange.Kind.SAME, Verb.RUN_AS, VmChange.Kind.RESTART, Verb.RUN_AS));
             case STOPPING -> order(update == null ? Map.of() : Map.of(VmChange.Kind.STOP, Verb.STOP));
             case GOING_BACK ->
-                order(changed.stream().map(step -> new Order(Verb.BACK, step)).toList());
+                order(changed.stream()
+                        .map(step -> new HostRequest(Verb.BACK, step))
+                        .toList());
             case STARTING, UNDOING, ENDED -> List.of();
         };
     }
 
-    private List<Order> order(Map<VmChange.Kind, Verb> verbs) {
+    private List<HostRequest> order(Map<VmChange.Kind, Verb> verbs) {
         return order(steps.stream()
                 .filter(step -> verbs.containsKey(step.change().kind()))
-                .map(step -> new Order(verbs.get(step.change().kind()), step))
+                .map(step -> new HostRequest(verbs.get(step.change().kind()), step))
                 .toList());
     }
 
-    private List<Order> order(List<Order> orders) {
+    private List<HostRequest> order(List<HostRequest> orders) {
         waiting.addAll(orders);
         return orders.isEmpty() ? next() : release();
     }
 
-    private List<Order> release() {
+    private List<HostRequest> release() {
         int most = update != null && phase == Phase.CHANGING ? update.maxUnavailable() : Integer.MAX_VALUE;
-        List<Order> orders = new ArrayList<>();
+        List<HostRequest> orders = new ArrayList<>();
         while (!waiting.isEmpty() && pending.size() < most) {
-            Order order = waiting.remove();
+            HostRequest order = waiting.remove();
             pending.add(order);
             orders.add(order);
             note(order);
@@ -201,7 +203,7 @@ final class DeploymentSteps {
         return orders;
     }
 
-    private void note(Order order) {
+    private void note(HostRequest order) {
         String vm = order.step().vm();
         switch (order.verb()) {
             case START -> note("starting " + vm);
@@ -216,7 +218,7 @@ final class DeploymentSteps {
         }
     }
 
-    private void note(Order order, VmReply reply) {
+    private void note(HostRequest order, VmReply reply) {
         String vm = order.step().vm();
         if (!reply.ok()) {
             note(vm + " failed: " + reply.message());
@@ -224,28 +226,28 @@ final class DeploymentSteps {
             note(vm + " is rolled back");
         } else if (order.verb() == Verb.START
                 || (order.verb() == Verb.RUN_AS && order.step().change().kind() == VmChange.Kind.RESTART)) {
-            well++;
-            note(vm + " is healthy (" + well + " of " + toGetWell + ")");
+            healthy++;
+            note(vm + " is healthy (" + healthy + " of " + expectedHealthy + ")");
         }
     }
 
     private void note(String line) {
         if (update != null) {
-            news.add(brief(line));
-            if (news.size() > MOST_NEWS) {
-                news.remove();
+            progressLines.add(brief(line));
+            if (progressLines.size() > MAX_PROGRESS_LINES) {
+                progressLines.remove();
             }
         }
     }
 
     private static String brief(String text) {
         String line = text.lines().findFirst().orElse("");
-        return line.length() > LONGEST_NEWS ? line.substring(0, LONGEST_NEWS) + "..." : line;
+        return line.length() > MAX_PROGRESS_LENGTH ? line.substring(0, MAX_PROGRESS_LENGTH) + "..." : line;
     }
 
     /** Returns the latest progress lines of a rolling update; empty for any other deploy. */
-    String news() {
-        return String.join("\n", news);
+    String progressLines() {
+        return String.join("\n", progressLines);
     }
 
     /** Returns the one-line reason for the rollback of a rolling update while {@link #undoing}; otherwise empty. */
@@ -278,10 +280,10 @@ final class DeploymentSteps {
     /** Ends the deploy. {@code forgotten} says whether the new VMs were removed from the cluster state. */
     void undone(boolean forgotten) {
         phase = Phase.ENDED;
-        kept = forgotten ? keptWords() : "";
+        outcome = forgotten ? outcomeText() : "";
     }
 
-    private String keptWords() {
+    private String outcomeText() {
         if (!notRolledBack.isEmpty()) {
             return "\nthe rollback is incomplete: " + notRolledBack.size() + " of " + changed.size()
                     + " changed VMs could not be started with their previous settings. 'stardust deployment"
@@ -320,7 +322,7 @@ final class DeploymentSteps {
         ErrorCode first = failures.get(0).code();
         boolean unnamed = first == null || first == ErrorCode.INTERNAL;
         // An unhealthy guest is not an internal error. A rollback always has the same code, whatever caused it.
-        if (update != null && (unnamed || wentBack)) {
+        if (update != null && (unnamed || rolledBack)) {
             return ErrorCode.REFUSED;
         }
         return unnamed ? ErrorCode.INTERNAL : first;
@@ -329,13 +331,13 @@ final class DeploymentSteps {
     /** Returns the error message, with one line for each failed VM. */
     String message() {
         List<String> lines = new ArrayList<>();
-        for (VmReply failure : failures.subList(0, Math.min(failures.size(), MOST_TOLD))) {
+        for (VmReply failure : failures.subList(0, Math.min(failures.size(), MAX_FAILURES))) {
             String text = failure.vm() + ": " + failure.message();
-            lines.add(text.length() > LONGEST_TOLD ? text.substring(0, LONGEST_TOLD) + "..." : text);
+            lines.add(text.length() > MAX_FAILURE_LENGTH ? text.substring(0, MAX_FAILURE_LENGTH) + "..." : text);
         }
-        if (failures.size() > MOST_TOLD) {
-            lines.add("and " + (failures.size() - MOST_TOLD) + " more");
+        if (failures.size() > MAX_FAILURES) {
+            lines.add("and " + (failures.size() - MAX_FAILURES) + " more");
         }
-        return String.join("\n", lines) + kept;
+        return String.join("\n", lines) + outcome;
     }
 }

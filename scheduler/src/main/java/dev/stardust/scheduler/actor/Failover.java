@@ -14,7 +14,7 @@ import org.apache.pekko.actor.typed.ActorRef;
  * A scheduler request to reassign the failover-enabled VMs of dead hosts. Each new host starts its VMs when it sees the
  * assignment in the cluster state.
  */
-record Failover(long term, EventLog events, ActorRef<Scheduler.Decided> replyTo) implements Wish {
+record Failover(long term, EventLog events, ActorRef<Scheduler.Decided> replyTo) implements SchedulerRequest {
     /** Whether any VM can fail over now. */
     static boolean isDue(Picture picture) {
         return picture.living().size() < picture.hosts().size()
@@ -24,11 +24,11 @@ record Failover(long term, EventLog events, ActorRef<Scheduler.Decided> replyTo)
     }
 
     @Override
-    public WishPlan plan(Picture picture) {
+    public RequestPlan plan(Picture picture) {
         Change<List<FailoverPlan.Step>> change =
                 FailoverPlan.change(picture, FailoverPlan.of(picture, Instant.now()), term);
         // The plan locks no VMs, so that it does not wait for a deploy, which cannot succeed on a dead host anyway.
-        return new WishPlan(Set.of(), List.of(), change, (catalog, hosts, progress) -> {
+        return new RequestPlan(Set.of(), List.of(), change, (catalog, hosts, progress) -> {
             change.answer().forEach(step -> logHandOver(events, picture, step));
             return CompletableFuture.completedStage(null);
         });

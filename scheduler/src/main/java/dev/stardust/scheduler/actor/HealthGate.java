@@ -19,7 +19,7 @@ final class HealthGate {
     private final Update update;
     private final ResolvedSpec spec;
     private final long deadlineMs;
-    private long wellSinceMs = NOT_YET;
+    private long healthySinceMs = NOT_YET;
 
     HealthGate(Update update, ResolvedSpec spec, long nowMs) {
         this.update = update;
@@ -32,7 +32,7 @@ final class HealthGate {
      *
      * @param view the VM's status; null if its host reports none
      */
-    Optional<VmReply> sees(VmView view, long nowMs) {
+    Optional<VmReply> observe(VmView view, long nowMs) {
         if (view != null
                 && (view.restarts() > 0 || view.in(VmState.STOPPING, VmState.STOPPED, VmState.ENDED, VmState.FAILED))) {
             return failed("it exited" + (view.reason().isEmpty() ? "" : ": " + view.reason()));
@@ -40,18 +40,18 @@ final class HealthGate {
         if (view != null && view.guest().health().equals("unhealthy")) {
             return failed("its health check is failing");
         }
-        wellSinceMs = view != null && isWell(view) ? Math.min(wellSinceMs, nowMs) : NOT_YET;
-        if (wellSinceMs == NOT_YET) {
+        healthySinceMs = view != null && isHealthy(view) ? Math.min(healthySinceMs, nowMs) : NOT_YET;
+        if (healthySinceMs == NOT_YET) {
             return nowMs < deadlineMs
                     ? Optional.empty()
                     : failed("it did not become healthy within " + update.deadlineS() + " s");
         }
-        return nowMs - wellSinceMs < TimeUnit.SECONDS.toMillis(update.healthyS())
+        return nowMs - healthySinceMs < TimeUnit.SECONDS.toMillis(update.healthyS())
                 ? Optional.empty()
                 : Optional.of(VmReply.done(spec.name()));
     }
 
-    private boolean isWell(VmView view) {
+    private boolean isHealthy(VmView view) {
         boolean checked = spec.workload() != null && spec.workload().health() != null;
         return view.in(VmState.RUNNING, VmState.OUTGOING)
                 && (spec.linux() == null || view.guest().ready())

@@ -38,9 +38,9 @@ import org.apache.pekko.actor.typed.ActorRef;
  * @param terms the migration options; null for the defaults
  */
 public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.Decided> replyTo)
-        implements Wish, ClusterMessage {
+        implements SchedulerRequest, ClusterMessage {
     /** The lifetime of a reservation. It expires if the migration is not recorded within this time. */
-    static final long BOOKED_MS = 60_000;
+    static final long RESERVATION_TTL_MS = 60_000;
 
     private static final Duration BEGIN_TIMEOUT = Duration.ofSeconds(10);
 
@@ -55,7 +55,7 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
     }
 
     @Override
-    public WishPlan plan(Picture picture) {
+    public RequestPlan plan(Picture picture) {
         String name = attempt.vm();
         VmEntry vm = picture.vms().get(name);
         HostView target = HostView.of(picture).stream()
@@ -90,14 +90,14 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                     "host " + target.name() + " has " + target.freeMib() + " MiB of memory free, but VM " + name
                             + " needs " + needMib + " MiB: choose another target host");
         }
-        List<Op> book = new ArrayList<>(book(name, new MoveEntry(attempt.id(), attempt.target(), null)));
+        List<Op> book = new ArrayList<>(reserve(name, new MoveEntry(attempt.id(), attempt.target(), null)));
         book.add(Kind.ARRIVALS.put(
                 name,
                 new ArrivalEntry(
                         attempt.epoch() + 1,
                         "it was migrated from " + picture.hostName(attempt.source()) + ", "
                                 + (why == null ? "at a user's request" : why))));
-        return new WishPlan(
+        return new RequestPlan(
                 Set.of(name),
                 List.of(),
                 new Change<>(List.of(picture.unchanged(Kind.PLACEMENTS, name)), book, null),
@@ -105,10 +105,10 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
     }
 
     /** Returns the operations that reserve memory for a VM on another host for a limited time. */
-    static List<Op> book(String vm, MoveEntry booking) {
+    static List<Op> reserve(String vm, MoveEntry booking) {
         String lease = "moving-" + vm;
         return List.of(
-                new Op.LeaseRenew(lease, BOOKED_MS),
+                new Op.LeaseRenew(lease, RESERVATION_TTL_MS),
                 new Op.Put(Kind.BOOKINGS.key(vm), Kind.BOOKINGS.write(booking), lease));
     }
 
@@ -123,13 +123,13 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                         told -> new Migrations.Migrate(attempt, spec, terms, told))
                 .thenCompose(answer -> answer.code() == null
                         ? CompletableFuture.completedFuture(null)
-                        : unbook(catalog, arrival).thenApply(done -> {
+                        : releaseReservation(catalog, arrival).thenApply(done -> {
                             throw new ClusterException(answer.code(), answer.message());
                         }));
     }
 
     /** Releases the reservation of a migration that the source refused, and restores the VM's placement reason. */
-    private CompletionStage<Void> unbook(Catalog catalog, Optional<ArrivalEntry> arrival) {
+    private CompletionStage<Void> releaseReservation(Catalog catalog, Optional<ArrivalEntry> arrival) {
         String vm = attempt.vm();
         Op restore = arrival.<Op>map(before -> Kind.ARRIVALS.put(vm, before)).orElse(Kind.ARRIVALS.delete(vm));
         return catalog.change(

@@ -86,7 +86,7 @@ public record Reasons(Picture picture, String name) {
                                         : "the node on its host was stopped, or has only just started")
                         .filter(why ->
                                 !picture.find(Kind.FENCED, place().host()).orElse(false)))
-                .or(() -> Optional.of("no other host can take it right now").filter(why -> !hasHeir()))
+                .or(() -> Optional.of("no other host can take it right now").filter(why -> !hasFailoverTarget()))
                 .map(why -> "it does not fail over: " + why)
                 .orElse("it restarts on another host, from " + FailoverPlan.source(picture, vm()));
     }
@@ -123,7 +123,7 @@ public record Reasons(Picture picture, String name) {
         return HostView.of(picture).stream().filter(host -> !host.id().equals(place().host()));
     }
 
-    private boolean hasHeir() {
+    private boolean hasFailoverTarget() {
         Demand demand = demand();
         return others().anyMatch(host -> host.obstacle(demand).isEmpty());
     }

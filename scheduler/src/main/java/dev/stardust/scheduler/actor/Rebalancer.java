@@ -25,7 +25,7 @@ final class Rebalancer {
     private static final int AT_ONCE = 2;
 
     /** The longest pause after a check that finds nothing to migrate. */
-    private static final long LONGEST_REST_MS = 60_000;
+    private static final long MAX_PAUSE_MS = 60_000;
 
     private final Catalog catalog;
     private final Balance balance;
@@ -34,7 +34,7 @@ final class Rebalancer {
     /** The time of the last attempt to migrate each VM. A VM whose migration failed waits behind the others. */
     private final Map<String, Long> triedMs = new ConcurrentHashMap<>();
 
-    private volatile long restsUntilMs;
+    private volatile long pausedUntilMs;
 
     Rebalancer(Catalog catalog, HostDesk hosts, BiConsumer<Attempt, String> move) {
         this.catalog = catalog;
@@ -46,18 +46,18 @@ final class Rebalancer {
     void tick() {
         Picture picture = catalog.now();
         long nowMs = nowMs();
-        if ((restsUntilMs != 0 && nowMs < restsUntilMs)
+        if ((pausedUntilMs != 0 && nowMs < pausedUntilMs)
                 || !ClusterSetting.REBALANCE.isOn(picture)
-                || !isCalm(picture)) {
+                || !isClusterIdle(picture)) {
             return;
         }
         long afterMs = ClusterSetting.REBALANCE_AFTER.ms(picture);
-        restsUntilMs = nowMs + LONGEST_REST_MS;
-        triedMs.values().removeIf(at -> nowMs - at > Math.max(afterMs, LONGEST_REST_MS));
+        pausedUntilMs = nowMs + MAX_PAUSE_MS;
+        triedMs.values().removeIf(at -> nowMs - at > Math.max(afterMs, MAX_PAUSE_MS));
         CompletableFuture.supplyAsync(() -> new Balance.Choice(afterMs, false, Set.copyOf(triedMs.keySet())))
                 .thenComposeAsync(choice -> balance.propose(picture, choice, AT_ONCE))
                 .thenAccept(proposal -> {
-                    restsUntilMs = nowMs() + (proposal.moves().isEmpty() ? Math.min(afterMs, LONGEST_REST_MS) : 0);
+                    pausedUntilMs = nowMs() + (proposal.moves().isEmpty() ? Math.min(afterMs, MAX_PAUSE_MS) : 0);
                     for (RebalancePlan.Step step : proposal.moves()) {
                         triedMs.put(step.vm(), nowMs);
                         move.accept(
@@ -76,7 +76,7 @@ final class Rebalancer {
                 });
     }
 
-    private static boolean isCalm(Picture picture) {
+    private static boolean isClusterIdle(Picture picture) {
         return picture.living().size() > 1
                 && picture.living().stream().allMatch(picture::isUpgraded)
                 && picture.vms().keySet().stream()

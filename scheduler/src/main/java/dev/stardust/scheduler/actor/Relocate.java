@@ -47,15 +47,15 @@ record Relocate(
         EventLog events,
         Function<VmEntry, CompletionStage<VmEntry>> resize,
         ActorRef<Scheduler.Decided> replyTo)
-        implements Wish {
+        implements SchedulerRequest {
     private static final Keeping DISKS = new Keeping(false, true, 0);
 
-    private MoveEntry booking() {
+    private MoveEntry reservation() {
         return new MoveEntry(MoveEntry.RELOCATION + attempt.id(), attempt.target(), null);
     }
 
     @Override
-    public WishPlan plan(Picture picture) {
+    public RequestPlan plan(Picture picture) {
         String vm = attempt.vm();
         if (!picture.isAt(vm, attempt.source(), attempt.epoch())
                 || picture.goingTo(vm).isPresent()) {
@@ -76,10 +76,10 @@ record Relocate(
         // VM.
         List<Compare> when =
                 List.of(picture.unchanged(Kind.PLACEMENTS, vm), picture.unchanged(Kind.DRAINS, attempt.source()));
-        return new WishPlan(
+        return new RequestPlan(
                 Set.of(vm),
                 List.of(),
-                new Change<>(when, Move.book(vm, booking()), null),
+                new Change<>(when, Move.reserve(vm, reservation()), null),
                 (catalog, hosts, progress) -> {
                     CompletionStage<Void> moved = catalog.holding(() -> move(picture, catalog, hosts));
                     renewUntil(moved.toCompletableFuture(), catalog);
@@ -116,13 +116,13 @@ record Relocate(
                 .orElseThrow(() -> new ClusterException(ErrorCode.CONFLICT, "it is no longer waiting for a restart")));
     }
 
-    private boolean isBooked(Picture now) {
-        return now.find(Kind.BOOKINGS, attempt.vm()).equals(Optional.of(booking()));
+    private boolean isReserved(Picture now) {
+        return now.find(Kind.BOOKINGS, attempt.vm()).equals(Optional.of(reservation()));
     }
 
     Change<FailoverPlan.Step> commit(Picture now, ResolvedSpec saved) {
         String vm = attempt.vm();
-        if (!isBooked(now) || !now.isAt(vm, attempt.source(), attempt.epoch())) {
+        if (!isReserved(now) || !now.isAt(vm, attempt.source(), attempt.epoch())) {
             throw new ClusterException(
                     ErrorCode.CONFLICT, "its reservation expired or was cancelled while its disks were being copied");
         }
@@ -146,15 +146,15 @@ record Relocate(
      * Writes nothing if the reservation no longer belongs to this attempt: the move was cancelled, and another may have
      * started.
      */
-    private Change<Void> whileBooked(Picture now, List<Op> ops) {
+    private Change<Void> whileReserved(Picture now, List<Op> ops) {
         return new Change<>(
                 List.of(now.unchanged(Kind.BOOKINGS, attempt.vm()), now.unchanged(Kind.DRAINS, attempt.source())),
-                isBooked(now) ? ops : List.of(),
+                isReserved(now) ? ops : List.of(),
                 null);
     }
 
     private void renewUntil(CompletableFuture<?> moved, Catalog catalog) {
-        CompletableFuture.delayedExecutor(Move.BOOKED_MS / 3, TimeUnit.MILLISECONDS)
+        CompletableFuture.delayedExecutor(Move.RESERVATION_TTL_MS / 3, TimeUnit.MILLISECONDS)
                 .execute(() -> {
                     if (!moved.isDone()) {
                         // A failed renewal is retried before the reservation expires.
@@ -169,7 +169,7 @@ record Relocate(
      */
     Change<Void> renewal(Picture now) {
         boolean drained = now.find(Kind.DRAINS, attempt.source()).isPresent();
-        return whileBooked(now, drained ? Move.book(attempt.vm(), booking()) : List.of());
+        return whileReserved(now, drained ? Move.reserve(attempt.vm(), reservation()) : List.of());
     }
 
     /** Releases the reservation, and records the cause for {@code drain} to report. */
@@ -183,7 +183,7 @@ record Relocate(
         now.find(Kind.DRAINS, attempt.source())
                 .ifPresent(drain ->
                         ops.add(Kind.DRAINS.put(attempt.source(), drain.withFailedMove(attempt.vm(), cause, onHost))));
-        return whileBooked(now, ops);
+        return whileReserved(now, ops);
     }
 
     private CompletionStage<Void> fail(Catalog catalog, String vmId, Throwable failure) {

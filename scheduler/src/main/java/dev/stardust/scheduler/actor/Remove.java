@@ -30,20 +30,21 @@ import org.apache.pekko.actor.typed.ActorRef;
  *
  * @param force whether to remove the VM even if it is running or its host is dead
  */
-public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> replyTo) implements Wish, ClusterMessage {
+public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> replyTo)
+        implements SchedulerRequest, ClusterMessage {
     private static final Duration REMOVE_TIMEOUT = Duration.ofSeconds(30);
-    private static final Duration LOOK_EVERY = Duration.ofMillis(100);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
 
     /** How long a guest may take to flush its volumes. This is slightly longer than it gets after its command exits. */
     private static final Duration WRITE_LIMIT = Duration.ofSeconds(12);
 
     /** The grace period for the guest's command. It is short, because only the volumes matter. */
-    private static final int PATIENCE_S = 3;
+    private static final int GRACE_PERIOD_S = 3;
 
     private static final StopCause REMOVAL = new StopCause(StopCause.Kind.REQUEST, "it is being removed");
 
     @Override
-    public WishPlan plan(Picture picture) {
+    public RequestPlan plan(Picture picture) {
         Placement place = picture.placed(vm);
         VmEntry entry = picture.vms().get(vm);
         if (!force) {
@@ -51,15 +52,16 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
         }
         boolean alive = picture.stateOf(place.host()) == HostState.ALIVE;
         // The plan locks no VMs, so that a VM can be removed while its start hangs.
-        return new WishPlan(
+        return new RequestPlan(
                 Set.of(), List.of(), new Change<>(List.of(), List.of(), null), (catalog, hosts, progress) -> {
-                    CompletionStage<Void> gone =
-                            alive ? letGo(hosts, place.host(), entry) : CompletableFuture.completedFuture(null);
-                    return gone.thenCompose(done -> forget(catalog, place, entry));
+                    CompletionStage<Void> gone = alive
+                            ? removeFromHost(hosts, place.host(), entry)
+                            : CompletableFuture.completedFuture(null);
+                    return gone.thenCompose(done -> deleteEntries(catalog, place, entry));
                 });
     }
 
-    private CompletionStage<Void> letGo(HostDesk hosts, String host, VmEntry entry) {
+    private CompletionStage<Void> removeFromHost(HostDesk hosts, String host, VmEntry entry) {
         boolean writes = entry.spec().extras().volumes().stream().anyMatch(v -> !v.readOnly());
         return hosts.look(host, vm)
                 .thenCompose(view -> {
@@ -74,12 +76,12 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
                     if (writes && view.filter(v -> v.in(VmState.STOPPING)).isPresent()) {
                         Duration patience =
                                 Duration.ofSeconds(force ? 0 : entry.spec().patienceS());
-                        return awaitRest(
+                        return awaitStop(
                                 hosts,
                                 host,
                                 System.nanoTime() + WRITE_LIMIT.plus(patience).toNanos());
                     }
-                    return runs && writes ? letWrite(hosts, host) : CompletableFuture.<Void>completedFuture(null);
+                    return runs && writes ? flushVolumes(hosts, host) : CompletableFuture.<Void>completedFuture(null);
                 })
                 .thenCompose(done -> hosts.tell(
                         host, vm, REMOVE_TIMEOUT, told -> new HostActor.Act(vm, HostActor.Verb.REMOVE, told)))
@@ -91,27 +93,27 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
     }
 
     /** Shuts a running guest down, so that it flushes its volumes. A guest without a guest agent stops immediately. */
-    private CompletionStage<Void> letWrite(HostDesk hosts, String host) {
+    private CompletionStage<Void> flushVolumes(HostDesk hosts, String host) {
         long endNs = System.nanoTime() + WRITE_LIMIT.toNanos();
         return hosts.tell(
                         host,
                         vm,
                         WRITE_LIMIT,
-                        told -> new HostActor.Act(vm, HostActor.Verb.SHUT_DOWN, PATIENCE_S, REMOVAL, told))
-                .thenCompose(asked -> awaitRest(hosts, host, endNs));
+                        told -> new HostActor.Act(vm, HostActor.Verb.SHUT_DOWN, GRACE_PERIOD_S, REMOVAL, told))
+                .thenCompose(asked -> awaitStop(hosts, host, endNs));
     }
 
-    private CompletionStage<Void> awaitRest(HostDesk hosts, String host, long endNs) {
+    private CompletionStage<Void> awaitStop(HostDesk hosts, String host, long endNs) {
         return hosts.look(host, vm).thenCompose(view -> {
             boolean runs =
                     view.filter(v -> v.in(VmState.RUNNING, VmState.STOPPING)).isPresent();
             return runs && System.nanoTime() < endNs
-                    ? Hosts.later(LOOK_EVERY, () -> awaitRest(hosts, host, endNs))
+                    ? Hosts.later(POLL_INTERVAL, () -> awaitStop(hosts, host, endNs))
                     : CompletableFuture.completedFuture(null);
         });
     }
 
-    private CompletionStage<Void> forget(Catalog catalog, Placement place, VmEntry entry) {
+    private CompletionStage<Void> deleteEntries(Catalog catalog, Placement place, VmEntry entry) {
         return catalog.change("removing VM " + vm, picture -> {
             if (!place.equals(picture.placements().get(vm))) {
                 throw new ClusterException(
@@ -120,12 +122,12 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
             // Another request may have removed the VM meanwhile and created a new VM of the same name.
             boolean same = picture.vms().get(vm).spec().isSameVm(entry.spec());
             return new Change<>(
-                    List.of(picture.unchanged(Kind.PLACEMENTS, vm)), same ? forgetting(vm) : List.of(), null);
+                    List.of(picture.unchanged(Kind.PLACEMENTS, vm)), same ? deleteOps(vm) : List.of(), null);
         });
     }
 
     /** Returns the operations that delete a VM from the cluster state. */
-    static List<Op> forgetting(String vm) {
+    static List<Op> deleteOps(String vm) {
         return Stream.of(Kind.VMS, Kind.PLACEMENTS, Kind.MIGRATIONS, Kind.BOOKINGS, Kind.GUARDS, Kind.ARRIVALS)
                 .map(kind -> kind.delete(vm))
                 .toList();

@@ -14,20 +14,21 @@ import java.util.concurrent.CompletableFuture;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /** A scheduler request to continue a deploy that an earlier leader left unfinished. */
-record Resume(String deployment, String id, EventLog events, ActorRef<Scheduler.Decided> replyTo) implements Wish {
+record Resume(String deployment, String id, EventLog events, ActorRef<Scheduler.Decided> replyTo)
+        implements SchedulerRequest {
     @Override
     public String newId() {
         return id;
     }
 
     @Override
-    public WishPlan plan(Picture picture) {
+    public RequestPlan plan(Picture picture) {
         RolloutEntry entry = picture.find(Kind.ROLLOUTS, deployment)
                 .filter(stored -> stored.active() && stored.id().equals(id))
                 .orElseThrow(() -> new ClusterException(ErrorCode.NOT_FOUND, "the deploy has already finished"));
         Rollout rollout = Rollout.resumed(picture, deployment, entry);
         if (rollout.isObsolete(picture)) {
-            return new WishPlan(
+            return new RequestPlan(
                     Set.of(),
                     List.of(),
                     rollout.finish(picture),
@@ -35,13 +36,13 @@ record Resume(String deployment, String id, EventLog events, ActorRef<Scheduler.
                             ErrorCode.CONFLICT,
                             "cannot resume the deploy: " + deployment + " was deployed again or removed")));
         }
-        return new WishPlan(
+        return new RequestPlan(
                 Set.of(), List.of(), new Change<>(List.of(), List.of(), null), (catalog, hosts, progress) -> {
                     events.add("deployment", deployment, "the leader is resuming the interrupted " + entry.note());
-                    return new Deployment(catalog, hosts, rollout, progress)
+                    return new RolloutExecutor(catalog, hosts, rollout, progress)
                             .run()
                             .whenComplete((done, failure) -> {
-                                if (!Deployment.isHandedOver(failure)) {
+                                if (!RolloutExecutor.isHandedOver(failure)) {
                                     events.add(
                                             "deployment",
                                             deployment,

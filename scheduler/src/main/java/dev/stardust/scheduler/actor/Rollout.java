@@ -29,7 +29,7 @@ import java.util.Set;
 
 /**
  * Builds the cluster state transactions of a deploy after it was planned. A stored rollout records each step before a
- * host acts on it, so the next leader can continue it or roll it back. Has no side effects: {@link Deployment} commits
+ * host acts on it, so the next leader can continue it or roll it back. Has no side effects: {@link RolloutExecutor} commits
  * the transactions.
  */
 final class Rollout {
@@ -37,9 +37,9 @@ final class Rollout {
     private static final int REVISIONS = 10;
 
     /** The most VMs and bytes that fit in one transaction, with a margin for the rollout's own entry. */
-    private static final int MOST_STEPS = 2_000;
+    private static final int MAX_STEPS = 2_000;
 
-    private static final int MOST_BYTES = 950_000;
+    private static final int MAX_BYTES = 950_000;
 
     /** The bytes of a VM's keys and conditions in a transaction. */
     private static final int STEP_BYTES = 200;
@@ -66,12 +66,12 @@ final class Rollout {
         this.entry = entry;
         this.steps = List.copyOf(steps);
         this.large = found == null
-                && (steps.size() > MOST_STEPS
+                && (steps.size() > MAX_STEPS
                         || steps.stream()
                                         .mapToLong(step ->
                                                 Kind.VMS.write(step.entry()).length() + STEP_BYTES)
                                         .sum()
-                                > MOST_BYTES);
+                                > MAX_BYTES);
         this.stored = storable && !large;
         this.found = found;
     }
@@ -83,7 +83,7 @@ final class Rollout {
     static Rollout resumed(Picture picture, String deployment, RolloutEntry entry) {
         List<Step> steps = new ArrayList<>();
         Map<String, Stage> found = new HashMap<>();
-        for (VmChange change : Packed.changes(entry.changes())) {
+        for (VmChange change : CompressedVmList.changes(entry.changes())) {
             VmEntry now = picture.vms().get(change.vm());
             Placement place = picture.placements().get(change.vm());
             if (now == null || place == null || !now.deployment().equals(deployment)) {
@@ -162,7 +162,7 @@ final class Rollout {
         return history.isEmpty() || history.lastKey() != entry.revision();
     }
 
-    /** Whether the VM's entry is written by {@link #putForward} and not with the plan. An update may halt before it reaches the VM. */
+    /** Whether the VM's entry is written by {@link #applyEntry} and not with the plan. An update may halt before it reaches the VM. */
     boolean isDeferred(Step step) {
         VmChange.Kind kind = step.change().kind();
         if (kind == VmChange.Kind.RESTART) {
@@ -188,7 +188,7 @@ final class Rollout {
     }
 
     /** Writes a deferred VM's new entry, unless an earlier leader has written it. */
-    Change<Void> putForward(Picture now, Step step) {
+    Change<Void> applyEntry(Picture now, Step step) {
         if (!isDeferred(step) || (isResumed() && found.get(step.vm()) != Stage.WAITING)) {
             return change(now, step, List.of());
         }
@@ -249,7 +249,7 @@ final class Rollout {
      *
      * @param sent whether the VM's host may have received the change
      */
-    Change<Void> takeBack(Picture now, Step step, boolean sent) {
+    Change<Void> revertEntry(Picture now, Step step, boolean sent) {
         VmEntry there = step.in(now).orElse(null);
         if (there == null) {
             return change(now, step, List.of());
@@ -306,14 +306,14 @@ final class Rollout {
 
     /** Removes the rollout from the cluster state. */
     Change<Void> finish(Picture now) {
-        List<Op> ops = forgetSteps(now);
+        List<Op> ops = deleteSteps(now);
         if (stored || now.find(Kind.ROLLOUTS, deployment).isPresent()) {
             ops.add(Kind.ROLLOUTS.delete(deployment));
         }
         return new Change<>(List.of(), ops, null);
     }
 
-    private List<Op> forgetSteps(Picture now) {
+    private List<Op> deleteSteps(Picture now) {
         List<Op> ops = new ArrayList<>();
         DeploymentStatus.stepKeys(now, deployment).forEach(key -> ops.add(Kind.ROLLOUT_STEPS.delete(key)));
         return ops;
@@ -321,7 +321,7 @@ final class Rollout {
 
     /** Ends an update that stops at a failed VM. The history and the deployment's status show why. */
     Change<Void> halt(Picture now, String why) {
-        List<Op> ops = forgetSteps(now);
+        List<Op> ops = deleteSteps(now);
         if (stored) {
             ops.add(Kind.ROLLOUTS.put(deployment, entry.failed(State.HALTED, why)));
         }
@@ -367,7 +367,7 @@ final class Rollout {
         int number = entry.previous() + 1;
         List<Compare> when = new ArrayList<>();
         List<Op> ops = new ArrayList<>(undo(now).then());
-        ops.addAll(keeping(
+        ops.addAll(addRevision(
                 now,
                 deployment,
                 number,
@@ -404,7 +404,7 @@ final class Rollout {
     }
 
     /** Returns the operations that add a revision to a deployment's history and drop the oldest. */
-    static List<Op> keeping(Picture now, String deployment, int number, Revision file) {
+    static List<Op> addRevision(Picture now, String deployment, int number, Revision file) {
         List<Op> ops = new ArrayList<>(List.of(Kind.REVISIONS.put(Revision.name(deployment, number), file)));
         Revision.all(now, deployment)
                 .headMap(number - REVISIONS, true)

@@ -111,15 +111,16 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         }
     }
 
-    private record Tidy() implements Command {}
+    private record Housekeeping() implements Command {}
 
-    private record Ended(Set<PassingVms.Ended> vms) implements Command {}
+    private record Ended(Set<AutoRemovedVms.Ended> vms) implements Command {}
 
-    private record Planned(Wish request, String id, WishPlan plan, Throwable failure) implements Command {}
+    private record Planned(SchedulerRequest request, String id, RequestPlan plan, Throwable failure)
+            implements Command {}
 
-    private record Told(String id, Progress progress) implements Command {}
+    private record ProgressUpdate(String id, Progress progress) implements Command {}
 
-    private record Over(Planned planned, Throwable failure) implements Command {}
+    private record Finished(Planned planned, Throwable failure) implements Command {}
 
     private record Drain() implements Command {}
 
@@ -132,15 +133,15 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     private final Catalog catalog;
     private final HostDesk hosts;
     private final ScheduledSnapshots snapshots;
-    private final Drains drains;
+    private final DrainController drains;
     private final Rebalancer rebalancer;
-    private final HostNews news;
+    private final HostEventLogger hostEvents;
     private final EventLog events;
 
     /** The last cluster state in which no VM needed a failover. */
     private Picture watched;
 
-    private final Deque<Wish> queue = new ArrayDeque<>();
+    private final Deque<SchedulerRequest> queue = new ArrayDeque<>();
     private final Map<String, Progress> known = new LinkedHashMap<>();
 
     /** The VMs locked by each running request. */
@@ -152,7 +153,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     private boolean deciding;
 
     /** The auto-removed VMs that had exited at the previous check. */
-    private Set<PassingVms.Ended> over = Set.of();
+    private Set<AutoRemovedVms.Ended> exited = Set.of();
 
     private Scheduler(
             ActorContext<Command> context,
@@ -162,14 +163,14 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
             Function<VmEntry, CompletionStage<VmEntry>> resize) {
         super(context);
         this.events = events;
-        news = new HostNews(events);
+        hostEvents = new HostEventLogger(events);
         this.catalog = catalog;
         this.hosts = new HostDesk(hosts);
         snapshots = new ScheduledSnapshots(catalog, this.hosts, Instant::now);
         ActorRef<Command> self = context.getSelf();
         ActorRef<Decided> nobody = context.getSystem().ignoreRef();
         BiConsumer<Attempt, String> move = (attempt, why) -> self.tell(new Move(attempt, why, nobody));
-        drains = new Drains(
+        drains = new DrainController(
                 catalog, this.hosts, move, attempt -> self.tell(new Relocate(attempt, events, resize, nobody)));
         rebalancer = new Rebalancer(catalog, this.hosts, move);
     }
@@ -192,7 +193,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     public static Behavior<Command> create(
             Catalog catalog, Hosts hosts, EventLog events, Function<VmEntry, CompletionStage<VmEntry>> resize) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
-            timers.startTimerWithFixedDelay(new Tidy(), TIDY_EVERY);
+            timers.startTimerWithFixedDelay(new Housekeeping(), TIDY_EVERY);
             timers.startTimerWithFixedDelay(new Drain(), DRAIN_EVERY);
             timers.startTimerWithFixedDelay(new ResumeRollouts(), RESUME_EVERY);
             timers.startTimerWithFixedDelay(new Watch(), WATCH_EVERY);
@@ -203,13 +204,13 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     @Override
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
-                .onMessage(Wish.class, this::onWish)
+                .onMessage(SchedulerRequest.class, this::onRequest)
                 .onMessage(Planned.class, this::onPlanned)
-                .onMessage(Told.class, this::onTold)
-                .onMessage(Over.class, this::onOver)
+                .onMessage(ProgressUpdate.class, this::onProgressUpdate)
+                .onMessage(Finished.class, this::onFinished)
                 .onMessage(Follow.class, this::onFollow)
                 .onMessage(Due.class, this::onDue)
-                .onMessage(Tidy.class, this::onTidy)
+                .onMessage(Housekeeping.class, this::onHousekeeping)
                 .onMessage(Drain.class, this::onDrain)
                 .onMessage(ResumeRollouts.class, this::onResumeRollouts)
                 .onMessage(Watch.class, this::onWatch)
@@ -218,7 +219,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 .build();
     }
 
-    private Behavior<Command> onWish(Wish request) {
+    private Behavior<Command> onRequest(SchedulerRequest request) {
         queue.add(request);
         return decideNext();
     }
@@ -227,7 +228,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     private Behavior<Command> decideNext() {
         if (!deciding && !queue.isEmpty()) {
             deciding = true;
-            Wish request = queue.remove();
+            SchedulerRequest request = queue.remove();
             String id = request.newId();
             getContext().pipeToSelf(decide(request, id), (plan, failure) -> new Planned(request, id, plan, failure));
         }
@@ -238,14 +239,14 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         return catalog.leaderTerm().isPresent() || catalog.isLeaderOlder();
     }
 
-    private CompletionStage<WishPlan> decide(Wish request, String id) {
+    private CompletionStage<RequestPlan> decide(SchedulerRequest request, String id) {
         Set<String> taken = busy.values().stream().flatMap(Set::stream).collect(Collectors.toSet());
         return catalog.change("planning a request", picture -> {
             OptionalLong term = catalog.leaderTerm();
             if (!decides()) {
                 throw new IllegalStateException("this node is not the leader");
             }
-            WishPlan plan = request.plan(picture, id);
+            RequestPlan plan = request.plan(picture, id);
             plan.vms().stream()
                     .filter(vm -> taken.contains(vm) || isRollingOut(picture, vm))
                     .findFirst()
@@ -303,7 +304,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         Picture picture = catalog.now();
         OptionalLong term = catalog.leaderTerm();
         try {
-            news.tick(picture, term.isPresent());
+            hostEvents.tick(picture, term.isPresent());
             if (term.isEmpty() || picture == watched || queue.peek() instanceof Failover) {
                 return this;
             }
@@ -319,14 +320,14 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         return this;
     }
 
-    private Behavior<Command> onTidy(Tidy m) {
+    private Behavior<Command> onHousekeeping(Housekeeping m) {
         if (catalog.leaderTerm().isPresent()) {
             snapshots.tick();
         }
         if (decides()) {
             getContext()
                     .pipeToSelf(
-                            PassingVms.ended(catalog.now(), hosts),
+                            AutoRemovedVms.ended(catalog.now(), hosts),
                             (vms, failure) -> new Ended(failure == null ? vms : Set.of()));
         }
         return this;
@@ -338,16 +339,16 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
      */
     private Behavior<Command> onEnded(Ended ended) {
         ended.vms().stream()
-                .filter(over::contains)
-                .forEach(vm -> onWish(
+                .filter(exited::contains)
+                .forEach(vm -> onRequest(
                         new Remove(vm.vm(), false, getContext().getSystem().ignoreRef())));
-        over = ended.vms();
+        exited = ended.vms();
         return this;
     }
 
     private Behavior<Command> onDeployV1(SchedulerV1.Deploy deploy) {
         ActorRef<Command> self = getContext().getSelf();
-        getContext().spawnAnonymous(SchedulerFromV1.create(deploy, catalog.now(), self));
+        getContext().spawnAnonymous(V1DeployAdapter.create(deploy, catalog.now(), self));
         return this;
     }
 
@@ -367,8 +368,9 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         busy.put(m.id(), m.plan().vms());
         note(m.id(), Progress.soFar(0, m.plan().changes().size()));
         CompletionStage<Void> work = CompletableFuture.completedFuture(m.plan().work())
-                .thenCompose(todo -> todo.run(catalog, hosts, progress -> self.tell(new Told(m.id(), progress))));
-        getContext().pipeToSelf(work, (done, failure) -> new Over(m, failure));
+                .thenCompose(
+                        todo -> todo.run(catalog, hosts, progress -> self.tell(new ProgressUpdate(m.id(), progress))));
+        getContext().pipeToSelf(work, (done, failure) -> new Finished(m, failure));
         if (m.request().isLong()) {
             m.request().replyTo().tell(decided(m));
         }
@@ -379,16 +381,16 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         return new Decided(null, "", false, m.id(), m.plan().changes());
     }
 
-    private Behavior<Command> onTold(Told told) {
+    private Behavior<Command> onProgressUpdate(ProgressUpdate told) {
         note(told.id(), told.progress());
         return this;
     }
 
-    private Behavior<Command> onOver(Over over) {
+    private Behavior<Command> onFinished(Finished over) {
         Planned planned = over.planned();
         busy.remove(planned.id());
         if (planned.request().isLong()) {
-            if (Deployment.isHandedOver(over.failure())) {
+            if (RolloutExecutor.isHandedOver(over.failure())) {
                 known.remove(planned.id()); // Its clients then ask the next leader.
             } else {
                 note(planned.id(), known.get(planned.id()).ended(over.failure()));

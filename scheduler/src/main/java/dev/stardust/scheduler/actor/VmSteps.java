@@ -82,7 +82,7 @@ final class VmSteps {
                     before,
                     place);
         }
-        requireItsFolders(wanted, before, place);
+        requireLocalHostDirectories(wanted, before, place);
         boolean older = SpecChange.hasOtherImages(before, wanted.spec()) && !isOnSnapshotOfOlderVersion(before);
         // A VM that was restored from a snapshot keeps its disks, although they differ from its image.
         boolean renewed = options.update() != null
@@ -252,7 +252,7 @@ final class VmSteps {
     }
 
     /** Refuses host directories on another host, because a deploy does not move an existing VM. */
-    private void requireItsFolders(VmEntry wanted, VmEntry before, Placement place) {
+    private void requireLocalHostDirectories(VmEntry wanted, VmEntry before, Placement place) {
         var folders = wanted.spec().extras().folders();
         String host = picture.hostName(place.host());
         if (!folders.isEmpty()

@@ -36,7 +36,7 @@ import org.slf4j.LoggerFactory;
 public final class Collector implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Collector.class);
     private static final Duration STEP_TIMEOUT = Duration.ofSeconds(60);
-    private static final long LOOK_MS = 1_000;
+    private static final long CHECK_INTERVAL_MS = 1_000;
     private static final long ASK_AGAIN_MS = 100;
 
     /**
@@ -71,10 +71,10 @@ public final class Collector implements AutoCloseable {
                 removed = true; // A write may also replace an entry that referenced chunks.
             }
         });
-        Daemons.every(thread, LOOK_MS, "garbage collection", this::look);
+        Daemons.every(thread, CHECK_INTERVAL_MS, "garbage collection", this::collectIfDue);
     }
 
-    private void look() {
+    private void collectIfDue() {
         Picture picture = catalog.now();
         long afterMs = ClusterSetting.COLLECT_AFTER.ms(picture);
         if (!removed
@@ -165,7 +165,7 @@ public final class Collector implements AutoCloseable {
                     sleep(ASK_AGAIN_MS);
                 }
             }
-            List<String> roots = told(all);
+            List<String> roots = gatherRoots(all);
             for (String host : all) {
                 for (int from = 0; from < roots.size(); from += HostCollection.PAGE) {
                     step(
@@ -194,7 +194,7 @@ public final class Collector implements AutoCloseable {
             return answer;
         }
 
-        private List<String> told(Set<String> all) {
+        private List<String> gatherRoots(Set<String> all) {
             Set<String> roots = new TreeSet<>();
             for (String host : all) {
                 Answer page = Answer.of(false);

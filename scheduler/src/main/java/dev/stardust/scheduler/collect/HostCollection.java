@@ -94,7 +94,7 @@ public final class HostCollection implements AutoCloseable {
          */
         private final Roots all = new Roots();
 
-        private final Registry.Watch watch = registry.watch(events -> events.forEach(this::hear));
+        private final Registry.Watch watch = registry.watch(events -> events.forEach(this::onEvent));
         private volatile String spoiled = "";
         private CompletableFuture<Boolean> marked;
         private CompletableFuture<SweepReport> freed;
@@ -103,7 +103,7 @@ public final class HostCollection implements AutoCloseable {
             this.id = id;
         }
 
-        private synchronized void hear(WatchEvent event) {
+        private synchronized void onEvent(WatchEvent event) {
             try {
                 // Skip volume replicas: each batch writes its chunks again, and a later entry references all that are
                 // needed.
@@ -176,13 +176,13 @@ public final class HostCollection implements AutoCloseable {
             if (step.verb() != Verb.BEGIN && (run == null || !run.id.equals(step.id()))) {
                 throw new IOException("its node was restarted, or another garbage collection has started: try again");
             }
-            return take(step);
+            return execute(step);
         } catch (IOException | RuntimeException e) {
             return new Answer(false, List.of(), 0, Causes.text(e));
         }
     }
 
-    private Answer take(Step step) throws IOException {
+    private Answer execute(Step step) throws IOException {
         switch (step.verb()) {
             case BEGIN -> {
                 end();

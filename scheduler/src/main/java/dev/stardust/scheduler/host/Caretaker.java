@@ -40,10 +40,10 @@ import org.slf4j.LoggerFactory;
  */
 public final class Caretaker implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Caretaker.class);
-    private static final long LOOK_MS = 300;
+    private static final long CHECK_INTERVAL_MS = 300;
     private static final int TRIES = 10;
     private static final Duration ACT_TIMEOUT = Duration.ofSeconds(30);
-    private static final Duration AGAIN = Duration.ofSeconds(5);
+    private static final Duration RETRY_DELAY = Duration.ofSeconds(5);
 
     private static final StopCause MOVED_AWAY =
             new StopCause(StopCause.Kind.UNWANTED, "it has failed over to another host");
@@ -69,18 +69,18 @@ public final class Caretaker implements AutoCloseable {
         this.catalog = catalog;
         this.hosts = hosts;
         this.events = events;
-        Daemons.every(thread, LOOK_MS, "reconciling this host's VMs", this::look);
+        Daemons.every(thread, CHECK_INTERVAL_MS, "reconciling this host's VMs", this::reconcile);
     }
 
     @SuppressWarnings("ReferenceEquality") // Each change creates a new Picture.
-    private void look() {
+    private void reconcile() {
         Picture picture = catalog.now();
         if (picture == settled) {
             return;
         }
         Map<String, VmView> views = hosts.look(host).toCompletableFuture().join();
         GuardPlan.due(picture, host, views.keySet()).forEach(vm -> once(vm, () -> start(picture, vm)));
-        strays(picture, views);
+        evictStrays(picture, views);
         if (!GuardPlan.guards(picture, host, views).then().isEmpty()) {
             catalog.change("recording which VMs can fail over", now -> GuardPlan.guards(now, host, views))
                     .toCompletableFuture()
@@ -120,7 +120,7 @@ public final class Caretaker implements AutoCloseable {
         return hosts.tell(host, vm, ACT_TIMEOUT, told -> new HostActor.DeleteVolume(volume.name(), told))
                 .thenCompose(reply -> {
                     if (!reply.ok() && tries > 1) {
-                        return Hosts.later(Duration.ofMillis(LOOK_MS), () -> delete(vm, volume, tries - 1)
+                        return Hosts.later(Duration.ofMillis(CHECK_INTERVAL_MS), () -> delete(vm, volume, tries - 1)
                                 .thenApply(done -> reply));
                     }
                     reply.orThrow();
@@ -132,7 +132,7 @@ public final class Caretaker implements AutoCloseable {
      * Evicts VMs that do not belong here. A VM must be seen twice and confirmed with the leader, because a new VM may
      * be about to take its name.
      */
-    private void strays(Picture picture, Map<String, VmView> views) {
+    private void evictStrays(Picture picture, Map<String, VmView> views) {
         Map<String, Long> before = suspects;
         suspects = views.values().stream()
                 .filter(view -> GuardPlan.isStray(picture, host, view))
@@ -217,7 +217,7 @@ public final class Caretaker implements AutoCloseable {
                             busy.remove(vm);
                         } else {
                             LOG.info("cannot reconcile VM {}, will retry: {}", vm, Causes.text(failure));
-                            CompletableFuture.delayedExecutor(AGAIN.toMillis(), TimeUnit.MILLISECONDS)
+                            CompletableFuture.delayedExecutor(RETRY_DELAY.toMillis(), TimeUnit.MILLISECONDS)
                                     .execute(() -> busy.remove(vm));
                         }
                     });

@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class Fence implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Fence.class);
-    private static final long LOOK_MS = 500;
+    private static final long CHECK_INTERVAL_MS = 500;
     private static final long CLOSE_S = 3;
 
     /**
@@ -39,7 +39,7 @@ public final class Fence implements AutoCloseable {
     private final FenceCore core = new FenceCore();
     private final ScheduledExecutorService thread = Daemons.one("fence");
     private volatile boolean closing;
-    private volatile long restsUntilNs;
+    private volatile long disarmedUntilNs;
 
     /**
      * Creates a disarmed fence. Workers learn this with the first lease, by which time the cluster state records it
@@ -60,9 +60,9 @@ public final class Fence implements AutoCloseable {
     public void watch(IntSupplier voters) {
         Daemons.every(
                 thread,
-                LOOK_MS,
+                CHECK_INTERVAL_MS,
                 "updating the failover fence",
-                () -> look(nowNs() > restsUntilNs
+                () -> update(nowNs() > disarmedUntilNs
                         && voters.getAsInt() >= LEAST_VOTERS
                         && catalog.now().vms().values().stream().anyMatch(vm -> vm.rules() != null && vm.failsOver())));
     }
@@ -70,13 +70,13 @@ public final class Fence implements AutoCloseable {
     /** Records that the host's lease is valid until at least {@code untilNs}. */
     public synchronized void confirmedUntil(long untilNs) {
         core.confirmed(untilNs);
-        tell();
+        sendDeadline();
     }
 
     /** Disarms the fence for {@code time}, for a planned outage of the majority. */
     public CompletionStage<Void> rest(Duration time) {
-        restsUntilNs = nowNs() + time.toNanos();
-        return CompletableFuture.runAsync(() -> look(false), thread);
+        disarmedUntilNs = nowNs() + time.toNanos();
+        return CompletableFuture.runAsync(() -> update(false), thread);
     }
 
     synchronized boolean isArmed() {
@@ -87,7 +87,7 @@ public final class Fence implements AutoCloseable {
         return core.allows(nowNs());
     }
 
-    private synchronized CompletionStage<Void> tell() {
+    private synchronized CompletionStage<Void> sendDeadline() {
         return workers.fence(core.deadlineNs());
     }
 
@@ -95,12 +95,12 @@ public final class Fence implements AutoCloseable {
         return core.next(wanted && !closing, nowNs());
     }
 
-    private void look(boolean wanted) {
+    private void update(boolean wanted) {
         next(wanted).ifPresent(fenced -> write(fenced).toCompletableFuture().join());
     }
 
     private CompletionStage<Void> write(boolean fenced) {
-        return (fenced ? tell() : CompletableFuture.<Void>completedStage(null))
+        return (fenced ? sendDeadline() : CompletableFuture.<Void>completedStage(null))
                 .thenCompose(armed -> catalog.change(
                         "recording the state of the failover fence",
                         picture -> FenceCore.change(picture, host, fenced && !closing)))
@@ -111,7 +111,7 @@ public final class Fence implements AutoCloseable {
         if (!fenced || !closing) {
             core.written(fenced);
         }
-        return tell();
+        return sendDeadline();
     }
 
     /** Disarms the fence, so that the VMs keep running after the node stops. This needs a majority of the voters. */

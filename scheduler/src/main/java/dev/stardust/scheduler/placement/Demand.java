@@ -103,7 +103,7 @@ public record Demand(
      * Returns the order in which to place VMs that leave a host: by priority, then largest first, because small VMs fit
      * into the remaining space.
      */
-    static Comparator<Demand> inTurn(String host) {
+    static Comparator<Demand> placementOrder(String host) {
         return Comparator.<Demand>comparingInt(demand -> -demand.rules().priority())
                 .thenComparingInt(demand -> -demand.mibOn().applyAsInt(host));
     }

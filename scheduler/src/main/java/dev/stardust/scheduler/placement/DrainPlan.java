@@ -64,19 +64,19 @@ public final class DrainPlan {
                         .ifPresentOrElse(steps::add, () -> demands.add(demand(picture, views.get(vm))));
             }
         });
-        demands.sort(Demand.inTurn(host));
+        demands.sort(Demand.placementOrder(host));
         for (Decision decision : Placer.place(HostView.of(picture), demands)) {
             if (decision instanceof Decision.Placed placed) {
                 String vm = placed.demand().vm();
                 steps.add(picture.find(Kind.DRAINS, host)
-                        .filter(drain -> rests(views.get(vm)))
+                        .filter(drain -> isStopped(views.get(vm)))
                         .map(DrainEntry::failedMoves)
                         .map(failed -> failed.get(vm))
                         .map(cause -> new Step(vm, Fate.STUCK, placed.hostId(), "its last move failed: " + cause))
                         .orElse(new Step(vm, Fate.QUEUED, placed.hostId(), "")));
             } else if (decision instanceof Decision.Refused refused) {
                 String vm = refused.demand().vm();
-                steps.add(new Step(vm, rests(views.get(vm)) ? Fate.RESTS : Fate.STAYS, "", refused.message()));
+                steps.add(new Step(vm, isStopped(views.get(vm)) ? Fate.RESTS : Fate.STAYS, "", refused.message()));
             }
         }
         return steps;
@@ -87,7 +87,7 @@ public final class DrainPlan {
         if (picture.goingTo(vm).isPresent()) {
             return picture.goingTo(vm).map(to -> new Step(vm, Fate.MOVING, to, ""));
         }
-        if (view != null && rests(view)) {
+        if (view != null && isStopped(view)) {
             return isRelocatable(picture, view)
                     ? Optional.empty()
                     : Optional.of(new Step(
@@ -114,16 +114,18 @@ public final class DrainPlan {
     private static Demand demand(Picture picture, VmView view) {
         VmEntry vm = picture.vms().get(view.name());
         return Demand.of(
-                picture, vm, rests(view) ? vm.spec().needs() : view.hypervisor().split("/", 2)[0]);
+                picture,
+                vm,
+                isStopped(view) ? vm.spec().needs() : view.hypervisor().split("/", 2)[0]);
     }
 
-    private static boolean rests(VmView view) {
+    private static boolean isStopped(VmView view) {
         return view.in(VmState.STOPPED, VmState.ENDED, VmState.FAILED);
     }
 
     /** Whether a VM is stopped, waits for a restart by its policy, and may run on another host. */
     public static boolean isRelocatable(Picture picture, VmView view) {
-        return rests(view) && view.toRun() && FailoverPlan.canMoveStopped(picture, view.name());
+        return isStopped(view) && view.toRun() && FailoverPlan.canMoveStopped(picture, view.name());
     }
 
     /**

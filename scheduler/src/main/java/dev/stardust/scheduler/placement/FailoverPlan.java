@@ -51,7 +51,7 @@ public final class FailoverPlan {
         List<Demand> demands = new ArrayList<>();
         picture.all(Kind.GUARDS).forEach((vm, guard) -> {
             if (isDown(picture, vm, guard.place())) {
-                Step step = begun(picture, vm, guard.place(), now);
+                Step step = restartStep(picture, vm, guard.place(), now);
                 if (step.entry() == null) {
                     steps.add(step);
                 } else {
@@ -65,7 +65,8 @@ public final class FailoverPlan {
         if (demands.isEmpty()) {
             return steps;
         }
-        demands.sort(Demand.inTurn(looking.get(demands.get(0).vm()).from().host()));
+        demands.sort(
+                Demand.placementOrder(looking.get(demands.get(0).vm()).from().host()));
         Placer placer = new Placer(HostView.of(picture).stream()
                 .filter(host -> picture.isUpgraded(host.id()))
                 .toList());
@@ -99,7 +100,7 @@ public final class FailoverPlan {
 
     /** Returns why the VM could not fail over if its host died now. */
     public static Optional<String> obstacle(Picture picture, String vm, Instant now) {
-        return Optional.of(begun(picture, vm, picture.placed(vm), now))
+        return Optional.of(restartStep(picture, vm, picture.placed(vm), now))
                 .filter(step -> step.entry() == null)
                 .map(Step::words);
     }
@@ -109,7 +110,7 @@ public final class FailoverPlan {
     }
 
     /** Returns a step with the entry to start on another host. The entry is null if the VM cannot fail over. */
-    private static Step begun(Picture picture, String vm, Placement from, Instant now) {
+    private static Step restartStep(Picture picture, String vm, Placement from, Instant now) {
         VmEntry entry = picture.vms().get(vm);
         if (picture.goingTo(vm).filter(picture.living()::contains).isPresent() || picture.mayRunAhead(vm)) {
             return waits(vm, from, "its migration must be cancelled first");
@@ -134,7 +135,7 @@ public final class FailoverPlan {
                 vm,
                 from,
                 "",
-                entry.back(onCopies(kept.back(latest), entry), latest),
+                entry.back(onReplicas(kept.back(latest), entry), latest),
                 died + "snapshot " + latest + ", which loses up to " + lostMin + " min of writes");
     }
 
@@ -144,7 +145,7 @@ public final class FailoverPlan {
         VmEntry next = names(entry.spec()).containsAll(names(entry.updated().spec())) ? entry.updated() : entry;
         return next.spec().extras().volumes().isEmpty()
                 ? next
-                : next.with(onCopies(next.spec().booting(), next));
+                : next.with(onReplicas(next.spec().booting(), next));
     }
 
     /** Names the data that a VM starts from if its host dies. Internal: not part of the supported API. */
@@ -184,7 +185,7 @@ public final class FailoverPlan {
     public static VmEntry onSavedDisks(VmEntry entry, ResolvedSpec saved) {
         // The saved spec names the hypervisor that the source chose, which the target may lack.
         ResolvedSpec disks = saved.booting().on(entry.spec().hypervisor());
-        return entry.back(onCopies(disks, entry), "").at(entry.at());
+        return entry.back(onReplicas(disks, entry), "").at(entry.at());
     }
 
     /** Returns the snapshot that a VM restarts from if its host dies; empty if it has none or does not restart from one. */
@@ -214,7 +215,7 @@ public final class FailoverPlan {
      * Uses the replicas of replicated volumes. They are newer than any saved memory, so the VM then boots instead of
      * resuming.
      */
-    private static ResolvedSpec onCopies(ResolvedSpec spec, VmEntry wanted) {
+    private static ResolvedSpec onReplicas(ResolvedSpec spec, VmEntry wanted) {
         List<VolumeMount> volumes = new ArrayList<>(spec.extras().volumes());
         for (int i = 0; i < volumes.size(); i++) {
             VolumeMount now = wanted.spec().extras().volumes().get(i);

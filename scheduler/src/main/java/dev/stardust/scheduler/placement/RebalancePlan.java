@@ -90,10 +90,10 @@ public final class RebalancePlan {
 
     private static Optional<Offer> offer(Candidate vm, HostView from, HostView to) {
         Demand demand = vm.demand();
-        double gain = strain(from, 0)
-                + strain(to, 0)
-                - strain(from, -demand.mibOn().applyAsInt(from.id()))
-                - strain(to, demand.mibOn().applyAsInt(to.id()));
+        double gain = loadCost(from, 0)
+                + loadCost(to, 0)
+                - loadCost(from, -demand.mibOn().applyAsInt(from.id()))
+                - loadCost(to, demand.mibOn().applyAsInt(to.id()));
         int pairs = Math.max(0, from.members(demand.group()) - 1) - to.members(demand.group());
         int labels =
                 from.lacks(demand.rules().prefer()) - to.lacks(demand.rules().prefer());
@@ -111,7 +111,7 @@ public final class RebalancePlan {
                 .map(found -> new Offer(vm, from, to, found, gain / (LEAST_BYTES + vm.bytes())));
     }
 
-    private static double strain(HostView host, int moreMib) {
+    private static double loadCost(HostView host, int moreMib) {
         double usedMib = (double) host.usedMib() + moreMib;
         return usedMib * usedMib / host.memoryMib();
     }

@@ -33,14 +33,14 @@ public final class ScheduledSnapshots {
     private static final SnapshotDesk.Label LABEL = new SnapshotDesk.Label(null, "scheduled snapshot", false, true);
 
     /** The longest time for which a VM is skipped after it started, was found stopped, or failed to be snapshotted. */
-    private static final long REST_S = 60;
+    private static final long MAX_SKIP_S = 60;
 
     private final Catalog catalog;
     private final HostDesk hosts;
     private final SnapshotDesk desk;
     private final Supplier<Instant> clock;
     private final Set<String> busyHosts = ConcurrentHashMap.newKeySet();
-    private final Map<String, Instant> restsUntil = new ConcurrentHashMap<>();
+    private final Map<String, Instant> skippedUntil = new ConcurrentHashMap<>();
 
     public ScheduledSnapshots(Catalog catalog, HostDesk hosts, Supplier<Instant> clock) {
         this.catalog = catalog;
@@ -53,7 +53,7 @@ public final class ScheduledSnapshots {
     public void tick() {
         Set<String> busy = Set.copyOf(
                 busyHosts); // Read before the cluster state, so that the state includes the snapshots of all hosts that
-                            // are idle.
+        // are idle.
         Map<String, List<String>> due;
         try {
             due = dueByHost(catalog.now());
@@ -64,18 +64,18 @@ public final class ScheduledSnapshots {
         due.keySet().removeAll(busy);
         due.forEach((host, vms) -> {
             busyHosts.add(host);
-            inTurn(vms, vm -> make(host, vm)).whenComplete((done, failure) -> busyHosts.remove(host));
+            sequentially(vms, vm -> make(host, vm)).whenComplete((done, failure) -> busyHosts.remove(host));
         });
     }
 
     private Map<String, List<String>> dueByHost(Picture picture) {
         Instant now = clock.get();
-        restsUntil.values().removeIf(now::isAfter);
+        skippedUntil.values().removeIf(now::isAfter);
         Map<String, Map<String, Instant>> made = SnapshotRetention.scheduledByVm(picture);
         Map<String, List<String>> due = new HashMap<>();
         picture.vms().forEach((vm, entry) -> {
             if (entry.snapshots() != null
-                    && !restsUntil.containsKey(vm)
+                    && !skippedUntil.containsKey(vm)
                     && entry.snapshots().isDue(made.getOrDefault(vm, Map.of()).values(), now)) {
                 picture.find(Kind.PLACEMENTS, vm)
                         .ifPresent(at -> due.computeIfAbsent(at.host(), none -> new ArrayList<>())
@@ -92,8 +92,8 @@ public final class ScheduledSnapshots {
         if (policy == null) {
             return CompletableFuture.completedStage(null);
         }
-        long restS = Math.min(REST_S, policy.everyS());
-        restsUntil.put(vm, clock.get().plusSeconds(restS));
+        long restS = Math.min(MAX_SKIP_S, policy.everyS());
+        skippedUntil.put(vm, clock.get().plusSeconds(restS));
         long settledMs = clock.get().minusSeconds(restS).toEpochMilli();
         return hosts.look(host, vm)
                 .thenCompose(view -> view.filter(is -> is.in(VmState.RUNNING) && is.sinceMs() <= settledMs)
@@ -101,8 +101,8 @@ public final class ScheduledSnapshots {
                         ? CompletableFuture.<Void>completedStage(null)
                         : desk.create(vm, policy.how(), LABEL)
                                 .thenCompose(made -> catalog.current())
-                                .thenCompose(picture ->
-                                        inTurn(SnapshotRetention.expired(picture, vm, clock.get()), desk::remove)))
+                                .thenCompose(picture -> sequentially(
+                                        SnapshotRetention.expired(picture, vm, clock.get()), desk::remove)))
                 .exceptionally(failure -> {
                     LOG.warn("cannot take or expire the scheduled snapshots of VM {}: {}", vm, Causes.text(failure));
                     return null;
@@ -113,7 +113,7 @@ public final class ScheduledSnapshots {
         return catalog.now().find(Kind.VMS, vm).map(VmEntry::snapshots);
     }
 
-    private static CompletionStage<Void> inTurn(List<String> names, Function<String, CompletionStage<?>> work) {
+    private static CompletionStage<Void> sequentially(List<String> names, Function<String, CompletionStage<?>> work) {
         CompletionStage<Void> all = CompletableFuture.completedStage(null);
         for (String name : names) {
             all = all.thenCompose(before -> work.apply(name).thenRun(() -> {}));

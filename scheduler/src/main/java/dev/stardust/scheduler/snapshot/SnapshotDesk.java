@@ -34,7 +34,7 @@ public final class SnapshotDesk {
     /** Long, because disks can be large. */
     private static final Duration SAVE_TIMEOUT = Duration.ofHours(2);
 
-    private static final Duration LOOK_EVERY = Duration.ofSeconds(5);
+    private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
 
     private static final int LONGEST_NAME = 40;
 
@@ -97,13 +97,14 @@ public final class SnapshotDesk {
                 requireNew(picture, label.name());
             }
             if (!needsFlush(picture, vm, how)) {
-                return keep(picture, vm, how).thenCompose(saved -> enter(picture, vm, label, saved, false));
+                return keep(picture, vm, how).thenCompose(saved -> recordSnapshot(picture, vm, label, saved, false));
             }
             // The disks of a guest that hangs are still worth saving.
             return keep(picture, vm, new Keeping(true, true, how.level()))
                     .handle((flushed, failure) -> failure == null
-                            ? enter(picture, vm, label, flushed, false)
-                            : keep(picture, vm, how).thenCompose(saved -> enter(picture, vm, label, saved, true)))
+                            ? recordSnapshot(picture, vm, label, flushed, false)
+                            : keep(picture, vm, how)
+                                    .thenCompose(saved -> recordSnapshot(picture, vm, label, saved, true)))
                     .thenCompose(entered -> entered);
         }));
     }
@@ -195,7 +196,7 @@ public final class SnapshotDesk {
                     "host " + asked.hostName(host) + " went down or restarted while " + what
                             + ": try again when it is back"));
         } else if (!answer.isDone()) {
-            CompletableFuture.delayedExecutor(LOOK_EVERY.toMillis(), TimeUnit.MILLISECONDS)
+            CompletableFuture.delayedExecutor(POLL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS)
                     .execute(() -> failWithNode(asked, host, what, answer));
         }
     }
@@ -222,7 +223,7 @@ public final class SnapshotDesk {
                 .toList());
     }
 
-    private CompletionStage<Map.Entry<String, SnapshotEntry>> enter(
+    private CompletionStage<Map.Entry<String, SnapshotEntry>> recordSnapshot(
             Picture asked, String vm, Label label, BaseSaver.Saved saved, boolean unflushed) {
         if (label.part() != null && saved.spec().state() == null) {
             throw new ClusterException(

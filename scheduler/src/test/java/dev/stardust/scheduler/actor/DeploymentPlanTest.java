@@ -258,10 +258,10 @@ final class DeploymentPlanTest {
         List<VmEntry> vms = IntStream.range(0, 1_000)
                 .mapToObj(i -> withVolume("vm-" + i, "volume-" + i, 64))
                 .toList();
-        byte[] packed = Packed.of(vms);
+        byte[] packed = CompressedVmList.of(vms);
         assertTrue(packed.length < 100_000, () -> packed.length + " bytes");
-        assertEquals(vms, Packed.open(packed));
-        assertThrows(IllegalArgumentException.class, () -> Packed.open(new byte[] {1, 2, 3}));
+        assertEquals(vms, CompressedVmList.open(packed));
+        assertThrows(IllegalArgumentException.class, () -> CompressedVmList.open(new byte[] {1, 2, 3}));
     }
 
     @Test
@@ -295,7 +295,7 @@ final class DeploymentPlanTest {
         RegistryState state = before.apply(TERM, before.index() + 1, txn("undo", rollout.undo(Picture.of(before))))
                 .state();
         for (DeploymentPlan.Step step : rollout.rewritten()) {
-            Txn back = txn("undo " + step.vm(), rollout.takeBack(Picture.of(state), step, false));
+            Txn back = txn("undo " + step.vm(), rollout.revertEntry(Picture.of(state), step, false));
             state = state.apply(TERM, state.index() + 1, back).state();
         }
         return state;
@@ -518,7 +518,7 @@ final class DeploymentPlanTest {
                         txn(
                                 "x",
                                 plan.rollout("second")
-                                        .putForward(
+                                        .applyEntry(
                                                 Picture.of(state), plan.steps().get(0))))
                 .state();
         Map<String, VmEntry> vms = Picture.of(state).vms();

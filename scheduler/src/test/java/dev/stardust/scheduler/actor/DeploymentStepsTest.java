@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.scheduler.actor.DeploymentSteps.Order;
+import dev.stardust.scheduler.actor.DeploymentSteps.HostRequest;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.spec.Update;
 import java.util.ArrayList;
@@ -19,20 +19,20 @@ final class DeploymentStepsTest {
         return new DeploymentPlan.Step(VmChange.of(vm, "a", kind), null, null, null);
     }
 
-    private static VmReply done(Order order) {
+    private static VmReply done(HostRequest order) {
         return new VmReply(order.step().vm(), null, "");
     }
 
-    private static VmReply failed(Order order) {
+    private static VmReply failed(HostRequest order) {
         return new VmReply(order.step().vm(), ErrorCode.REFUSED, "no kernel");
     }
 
-    private static List<String> words(List<Order> orders) {
+    private static List<String> words(List<HostRequest> orders) {
         return orders.stream().map(o -> o.verb() + " " + o.step().vm()).toList();
     }
 
-    private static List<Order> allDone(DeploymentSteps steps, List<Order> orders) {
-        List<Order> next = new ArrayList<>();
+    private static List<HostRequest> allDone(DeploymentSteps steps, List<HostRequest> orders) {
+        List<HostRequest> next = new ArrayList<>();
         orders.forEach(order -> next.addAll(steps.answered(order, done(order))));
         return next;
     }
@@ -46,10 +46,10 @@ final class DeploymentStepsTest {
                 step("n2", VmChange.Kind.NEW),
                 step("left", VmChange.Kind.GONE),
                 step("over", VmChange.Kind.STOP)));
-        List<Order> first = steps.begin();
+        List<HostRequest> first = steps.begin();
         assertEquals(List.of("START n1", "START n2"), words(first));
         assertEquals(List.of(), steps.answered(first.get(0), done(first.get(0))));
-        List<Order> second = steps.answered(first.get(1), done(first.get(1)));
+        List<HostRequest> second = steps.answered(first.get(1), done(first.get(1)));
         assertEquals(List.of("RUN_AS same", "RUN_AS other", "STOP over"), words(second));
         assertFalse(steps.ended());
         allDone(steps, second);
@@ -63,9 +63,9 @@ final class DeploymentStepsTest {
     void failedStartRemovesAllNewVmsAndKeepsExistingOnes() {
         DeploymentSteps steps = new DeploymentSteps(List.of(
                 step("n1", VmChange.Kind.NEW), step("n2", VmChange.Kind.NEW), step("other", VmChange.Kind.RESTART)));
-        List<Order> first = steps.begin();
+        List<HostRequest> first = steps.begin();
         steps.answered(first.get(0), failed(first.get(0)));
-        List<Order> removals = steps.answered(first.get(1), done(first.get(1)));
+        List<HostRequest> removals = steps.answered(first.get(1), done(first.get(1)));
         assertEquals(List.of("REMOVE n1", "REMOVE n2"), words(removals));
         steps.answered(removals.get(0), failed(removals.get(0)));
         assertFalse(steps.undoing());
@@ -80,7 +80,7 @@ final class DeploymentStepsTest {
     @Test
     void handlesLateResponseAndEmptyDeploy() {
         DeploymentSteps steps = new DeploymentSteps(List.of(step("same", VmChange.Kind.SAME)));
-        List<Order> orders = steps.begin();
+        List<HostRequest> orders = steps.begin();
         assertEquals(List.of("RUN_AS same"), words(orders));
         allDone(steps, orders);
         assertEquals(List.of(), steps.answered(orders.get(0), failed(orders.get(0))));
@@ -103,9 +103,9 @@ final class DeploymentStepsTest {
     @Test
     void rollingUpdateHonoursMaxUnavailableAndPrunesLast() {
         DeploymentSteps steps = rolling(2, true);
-        List<Order> first = steps.begin();
+        List<HostRequest> first = steps.begin();
         assertEquals(List.of("RUN_AS a", "RUN_AS b"), words(first));
-        List<Order> third = allDone(steps, first.subList(0, 1));
+        List<HostRequest> third = allDone(steps, first.subList(0, 1));
         assertEquals(List.of("RUN_AS c"), words(third));
         assertEquals(List.of(), allDone(steps, third));
         assertEquals(List.of("STOP over"), words(allDone(steps, first.subList(1, 2))));
@@ -114,15 +114,15 @@ final class DeploymentStepsTest {
     @Test
     void failedUpdateRollsBackChangedVmsOrHalts() {
         DeploymentSteps steps = rolling(1, true);
-        Order second = allDone(steps, steps.begin()).get(0);
-        List<Order> back = steps.answered(second, failed(second));
+        HostRequest second = allDone(steps, steps.begin()).get(0);
+        List<HostRequest> back = steps.answered(second, failed(second));
         assertEquals(List.of("BACK a", "BACK b"), words(back));
         assertEquals(List.of(), allDone(steps, back));
         steps.undone(true);
         assertTrue(steps.message().contains("rolled back: 2 changed"), steps.message());
 
         DeploymentSteps halting = rolling(1, false);
-        Order first = halting.begin().get(0);
+        HostRequest first = halting.begin().get(0);
         assertEquals(List.of(), halting.answered(first, failed(first)));
         assertTrue(halting.ended() && halting.message().contains("halted"), halting.message());
     }
@@ -130,8 +130,8 @@ final class DeploymentStepsTest {
     @Test
     void aRollbackThatMissesAVmIsNotReportedAsComplete() {
         DeploymentSteps steps = rolling(1, true);
-        Order second = allDone(steps, steps.begin()).get(0);
-        List<Order> back = steps.answered(second, failed(second));
+        HostRequest second = allDone(steps, steps.begin()).get(0);
+        List<HostRequest> back = steps.answered(second, failed(second));
         steps.answered(back.get(0), failed(back.get(0)));
         steps.answered(back.get(1), done(back.get(1)));
         assertEquals(Optional.of("b: no kernel (not rolled back: a)"), steps.rolledBackFor());
@@ -143,7 +143,8 @@ final class DeploymentStepsTest {
     @Test
     void aResumedUpdateRollsBackWhatAnEarlierLeaderChanged() {
         DeploymentSteps steps = rolling(1, true);
-        Order first = steps.resume(List.of(step("a", VmChange.Kind.RESTART), step("b", VmChange.Kind.RESTART)), null)
+        HostRequest first = steps.resume(
+                        List.of(step("a", VmChange.Kind.RESTART), step("b", VmChange.Kind.RESTART)), null)
                 .get(0);
         assertEquals(List.of("BACK a", "BACK b"), words(steps.answered(first, failed(first))));
     }
@@ -151,7 +152,7 @@ final class DeploymentStepsTest {
     @Test
     void rollbackReportsEachStepAndFailsAsRefused() {
         DeploymentSteps steps = rolling(1, true);
-        Order second = allDone(steps, steps.begin()).get(0);
+        HostRequest second = allDone(steps, steps.begin()).get(0);
         allDone(steps, steps.answered(second, VmReply.failed("b", ErrorCode.INTERNAL, "it has ended")));
         assertEquals(
                 List.of(
@@ -163,7 +164,7 @@ final class DeploymentStepsTest {
                         "rolling back b",
                         "a is rolled back",
                         "b is rolled back"),
-                steps.news().lines().toList());
+                steps.progressLines().lines().toList());
         assertEquals(Optional.of("b: it has ended"), steps.rolledBackFor());
         steps.undone(true);
         assertEquals(ErrorCode.REFUSED, steps.code());

@@ -34,7 +34,7 @@ final class HealthGateTest {
             0);
 
     private Optional<Boolean> verdict(VmState state, String health, int restarts, long atS) {
-        return gate.sees(
+        return gate.observe(
                         new VmView(
                                 "vm",
                                 state.label(),
@@ -55,7 +55,7 @@ final class HealthGateTest {
     @Test
     void passesAfterContinuousHealthyPeriod() {
         assertEquals(Optional.empty(), verdict(VmState.RUNNING, "", 0, 1));
-        assertEquals(Optional.empty(), gate.sees(null, 4_000));
+        assertEquals(Optional.empty(), gate.observe(null, 4_000));
         assertEquals(Optional.empty(), verdict(VmState.RUNNING, "", 0, 18));
         assertEquals(Optional.empty(), verdict(VmState.RUNNING, "", 0, 22));
         assertEquals(Optional.of(true), verdict(VmState.RUNNING, "", 0, 23));

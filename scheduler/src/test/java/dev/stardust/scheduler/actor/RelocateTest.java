@@ -110,7 +110,8 @@ final class RelocateTest {
 
     @Test
     void attemptRenewsAndReleasesOnlyItsOwnReservation() {
-        assertTrue(relocate.renewal(booked()).then().contains(new Op.LeaseRenew("moving-web", Move.BOOKED_MS)));
+        assertTrue(
+                relocate.renewal(booked()).then().contains(new Op.LeaseRenew("moving-web", Move.RESERVATION_TTL_MS)));
 
         Op ofAnother = Kind.BOOKINGS.put("web", new MoveEntry(MoveEntry.RELOCATION + "b", "target", null));
         for (Op change : List.of(Kind.BOOKINGS.delete("web"), ofAnother)) {

@@ -124,7 +124,7 @@ final class RolloutTest {
     }
 
     private void update(Rollout rollout, int step) {
-        commit(rollout.putForward(now(), rollout.steps().get(step)));
+        commit(rollout.applyEntry(now(), rollout.steps().get(step)));
         commit(rollout.confirm(now(), rollout.steps().get(step)));
     }
 
@@ -147,7 +147,7 @@ final class RolloutTest {
                 .toList();
     }
 
-    private static List<String> words(List<DeploymentSteps.Order> orders) {
+    private static List<String> words(List<DeploymentSteps.HostRequest> orders) {
         return orders.stream()
                 .map(order -> order.verb() + " " + order.step().vm())
                 .toList();
@@ -160,7 +160,7 @@ final class RolloutTest {
         assertEquals(List.of("1!", "1!", "1!"), revisions());
         update(first, 0);
         commit(first.markHealthy(now(), first.steps().get(0)));
-        commit(first.putForward(now(), first.steps().get(1)));
+        commit(first.applyEntry(now(), first.steps().get(1)));
         assertEquals(List.of("2", "1!", "1!"), revisions());
 
         Rollout next = resumed();
@@ -194,7 +194,7 @@ final class RolloutTest {
         DeploymentSteps steps = new DeploymentSteps(next.steps(), next.update());
         assertEquals(
                 List.of("BACK v-1"), words(steps.resume(reached, next.failure().orElseThrow())));
-        commit(next.takeBack(now(), first.steps().get(0), true));
+        commit(next.revertEntry(now(), first.steps().get(0), true));
         assertEquals(64, vm("v-1").spec().memoryMib());
         commit(next.rollBack(now(), steps.firstFailure()));
         assertEquals(
@@ -212,8 +212,8 @@ final class RolloutTest {
     void theNextLeaderRepeatsAChangeThatAHostHasRefused() throws Exception {
         complete(begin(file("update: {}", 1, 64)));
         Rollout first = begin(file("update: {}", 1, 128));
-        commit(first.putForward(now(), first.steps().get(0)));
-        commit(first.takeBack(now(), first.steps().get(0), false));
+        commit(first.applyEntry(now(), first.steps().get(0)));
+        commit(first.revertEntry(now(), first.steps().get(0), false));
         assertEquals(List.of("1!"), revisions());
 
         complete(resumed());
@@ -362,7 +362,7 @@ final class RolloutTest {
         assertEquals("s", vm("v-1").at());
         update(rollout, 0);
         assertNull(vm("v-1").at());
-        commit(rollout.takeBack(now(), rollout.steps().get(0), true));
+        commit(rollout.revertEntry(now(), rollout.steps().get(0), true));
         assertNull(vm("v-1").at());
     }
 
@@ -389,7 +389,7 @@ final class RolloutTest {
         update(rollout, 0);
         failOver(snapshot("memory"));
         ResolvedSpec runs = vm("v-1").spec();
-        commit(rollout.takeBack(now(), rollout.steps().get(0), false));
+        commit(rollout.revertEntry(now(), rollout.steps().get(0), false));
         assertEquals(runs, vm("v-1").spec());
         assertEquals("image", vm("v-1").asMade().spec().disks().get(0).manifest());
         assertEquals(1, vm("v-1").revision().number());
@@ -404,7 +404,7 @@ final class RolloutTest {
         update(rollout, 0);
         assertEquals(disks, vm("v-1").spec().disks());
         assertEquals(128, vm("v-1").spec().memoryMib());
-        commit(rollout.takeBack(now(), rollout.steps().get(0), true));
+        commit(rollout.revertEntry(now(), rollout.steps().get(0), true));
         assertEquals(disks, vm("v-1").spec().disks());
         assertEquals(64, vm("v-1").spec().memoryMib());
     }
@@ -418,7 +418,7 @@ final class RolloutTest {
         update(rollout, 0);
         Disk larger = new Disk("larger", false, null, "image");
         assertEquals(List.of(larger), vm("v-1").spec().disks());
-        commit(rollout.takeBack(now(), rollout.steps().get(0), true));
+        commit(rollout.revertEntry(now(), rollout.steps().get(0), true));
         assertEquals(64, vm("v-1").spec().memoryMib());
         assertEquals(List.of(larger), vm("v-1").spec().disks());
     }
@@ -435,7 +435,7 @@ final class RolloutTest {
         update(rollout, 0);
         assertEquals(List.of("same[]"), changes(text));
 
-        commit(rollout.takeBack(now(), rollout.steps().get(0), true));
+        commit(rollout.revertEntry(now(), rollout.steps().get(0), true));
         complete(begin(file("update: {}", 1, 128)));
         assertEquals(List.of("same[]"), changes(file("update: {}", 1, 128)));
         assertEquals("larger", vm("v-1").spec().disks().get(0).manifest());

@@ -116,14 +116,14 @@ final class AgentConnection implements AutoCloseable {
             why = "the connection to the guest agent failed: " + (e.getMessage() == null ? e : e.getMessage());
         }
         end(why);
-        tellLost();
+        notifyClosed();
     }
 
     private synchronized Stream stream(int number) {
         return streams.get(number);
     }
 
-    private void tellLost() {
+    private void notifyClosed() {
         Map<Integer, Stream> left;
         AgentException why;
         synchronized (this) {

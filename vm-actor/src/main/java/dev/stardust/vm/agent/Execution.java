@@ -95,7 +95,7 @@ public final class Execution implements AgentConnection.Stream {
             }
             waiting.add(input);
         }
-        pour();
+        sendPending();
         return input.sent;
     }
 
@@ -145,7 +145,7 @@ public final class Execution implements AgentConnection.Stream {
     }
 
     /** Sends pending input as far as the flow control window allows. */
-    private void pour() {
+    private void sendPending() {
         List<Input> done = new java.util.ArrayList<>();
         synchronized (this) {
             for (Input input = waiting.peek(); input != null; input = waiting.peek()) {
@@ -208,24 +208,24 @@ public final class Execution implements AgentConnection.Stream {
             }
             maySend += (int) bytes;
         }
-        pour();
+        sendPending();
     }
 
     private void exited(List<AgentFields.Field> fields) throws IOException {
         ExitStatus status = ExitStatus.of(fields);
         started.complete(this);
-        over();
+        closeStream();
         exit.complete(status);
     }
 
     private void end(AgentException why) {
-        over();
+        closeStream();
         started.completeExceptionally(why);
         exit.completeExceptionally(why);
     }
 
     /** Closes the stream and drops pending input. */
-    private void over() {
+    private void closeStream() {
         List<Input> dropped;
         synchronized (this) {
             connection.forget(stream);

@@ -42,7 +42,7 @@ final class FileDownload implements AgentConnection.Stream {
 
     static CompletionStage<Long> start(AgentConnection connection, String path, Path target, Executor io) {
         FileDownload download = new FileDownload(connection, path, target, io);
-        download.task(() -> download.ask(download.leftOver()));
+        download.task(() -> download.ask(download.partialSize()));
         return download.done;
     }
 
@@ -59,7 +59,7 @@ final class FileDownload implements AgentConnection.Stream {
     }
 
     /** Returns the size of an earlier partial download, and sets {@code partial} to its path. */
-    private long leftOver() throws IOException {
+    private long partialSize() throws IOException {
         String begin = target.getFileName() + ".";
         try (var files = Files.newDirectoryStream(target.getParent(), file -> {
             String name = file.getFileName().toString();

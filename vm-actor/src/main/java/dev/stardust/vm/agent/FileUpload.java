@@ -128,7 +128,7 @@ final class FileUpload implements AgentConnection.Stream {
                 at = data;
                 continue;
             }
-            int n = mayHave((int) Math.min(PIECE_BYTES, Math.min(file.nextHole(at), end) - at));
+            int n = acquireCredit((int) Math.min(PIECE_BYTES, Math.min(file.nextHole(at), end) - at));
             byte[] bytes = new byte[n];
             file.read(at, piece.address(), n);
             NativeBuffer.copy(piece.address(), bytes, 0, n);
@@ -138,7 +138,7 @@ final class FileUpload implements AgentConnection.Stream {
     }
 
     /** Waits for flow control credit and returns how many bytes may be sent. */
-    private synchronized int mayHave(int wanted) throws InterruptedException {
+    private synchronized int acquireCredit(int wanted) throws InterruptedException {
         while (maySend == 0 && !done.isDone()) {
             wait();
         }

@@ -56,7 +56,7 @@ public final class GuestAgent implements AutoCloseable {
     public static CompletionStage<GuestAgent> connect(ByteChannel channel, String name, long timeoutMs) {
         AgentConnection connection = new AgentConnection(channel);
         connection.start("agent-" + name);
-        return Greeting.greet(connection)
+        return Handshake.greet(connection)
                 .orTimeout(timeoutMs, TimeUnit.MILLISECONDS)
                 .thenApply(greeted -> new GuestAgent(connection))
                 .whenComplete((agent, failure) -> {
@@ -324,7 +324,7 @@ public final class GuestAgent implements AutoCloseable {
     }
 
     private CompletableFuture<List<AgentFields.Field>> ask(int operation, AgentFields fields) {
-        return Question.ask(connection, fields.add(AgentFields.OPERATION, operation));
+        return AgentCall.ask(connection, fields.add(AgentFields.OPERATION, operation));
     }
 
     @Override

@@ -119,10 +119,10 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
                                 + " see 'stardust volume clone --help'");
             }
         }
-        return new PackedVm(made, travelling(saved, disksAlone || saved.memory() == null), Wants.of(saved));
+        return new PackedVm(made, portable(saved, disksAlone || saved.memory() == null), Wants.of(saved));
     }
 
-    private static ResolvedSpec travelling(ResolvedSpec vm, boolean disksAlone) {
+    private static ResolvedSpec portable(ResolvedSpec vm, boolean disksAlone) {
         return new ResolvedSpec(
                 vm.name(),
                 vm.memoryMib(),
@@ -142,12 +142,12 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
                 null,
                 disksAlone ? Hypervisor.AUTO : vm.hypervisor(),
                 vm.linux(),
-                vm.workload() == null ? null : vm.workload().withSecrets(nameless(vm.workload())),
+                vm.workload() == null ? null : vm.workload().withSecrets(secretsWithoutPaths(vm.workload())),
                 null,
                 vm.id());
     }
 
-    private static Map<String, String> nameless(Workload workload) {
+    private static Map<String, String> secretsWithoutPaths(Workload workload) {
         Map<String, String> names = new LinkedHashMap<>();
         workload.secrets().keySet().forEach(name -> names.put(name, ""));
         return names;
@@ -208,7 +208,7 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
             require(said.vm().name().matches("[a-z0-9-]{1,40}"));
             said.vm().requireNoFolders();
             PackedVm known = of(said.vm(), Objects.toString(said.made(), ""), false);
-            known.requireSound();
+            known.validate();
             return new PackedVm(known.made(), known.vm(), said.wants());
         } catch (ClusterException | IllegalArgumentException | NullPointerException e) {
             throw new BundleException(
@@ -221,7 +221,7 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
         }
     }
 
-    private void requireSound() {
+    private void validate() {
         require(vm.memoryMib() >= LEAST_MIB && vm.memoryMib() <= MemoryLayout.MOST_MIB);
         require(vm.cpus().count() > 0 && vm.cpus().count() <= MOST_CPUS);
         require(vm.linux() == null || !vm.disks().isEmpty());

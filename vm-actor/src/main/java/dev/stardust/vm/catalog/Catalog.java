@@ -15,7 +15,7 @@ import java.util.function.Supplier;
 
 /** Maintains a node's current view ({@link Picture}) of the cluster state by watching the Raft store for changes. */
 public final class Catalog {
-    private static final long LOOK_LIMIT_MS = 1_000;
+    private static final long READ_TIMEOUT_MS = 1_000;
 
     private final Registry registry;
     private volatile Picture picture = Picture.EMPTY;
@@ -23,8 +23,8 @@ public final class Catalog {
 
     private Catalog(Registry registry) {
         this.registry = registry;
-        registry.watch(this::take); // The watch lasts until the store closes.
-        take(List.of(new WatchEvent.Resync(0)));
+        registry.watch(this::apply); // The watch lasts until the store closes.
+        apply(List.of(new WatchEvent.Resync(0)));
     }
 
     /** Creates a catalog that follows {@code registry} until it is closed. */
@@ -33,7 +33,7 @@ public final class Catalog {
     }
 
     /** Applies the events of one transaction atomically, so that readers never see a partial transaction. */
-    private synchronized void take(List<WatchEvent> events) {
+    private synchronized void apply(List<WatchEvent> events) {
         boolean missedSome = events.stream().anyMatch(WatchEvent.Resync.class::isInstance);
         picture = missedSome ? Picture.of(registry.now()) : picture.after(events);
     }
@@ -57,7 +57,7 @@ public final class Catalog {
                 : current()
                         .toCompletableFuture()
                         .copy()
-                        .orTimeout(LOOK_LIMIT_MS, TimeUnit.MILLISECONDS)
+                        .orTimeout(READ_TIMEOUT_MS, TimeUnit.MILLISECONDS)
                         .exceptionally(failure -> picture);
     }
 

@@ -279,7 +279,7 @@ public record ResolvedSpec(
         }
 
         /** Returns a similar interface for another VM, without this one's addresses and forwarded ports. */
-        Nic another() {
+        Nic forClone() {
             return new Nic(bridge, null, mtu, limitMbits, List.of(), null);
         }
 
@@ -364,7 +364,7 @@ public record ResolvedSpec(
      * @param snapshot the snapshot's name
      * @param self true to restore the same VM, false to create a clone
      */
-    ResolvedSpec goingOn(String snapshot, String newName, List<Nic> newNetworks, boolean self) {
+    ResolvedSpec restoredAs(String snapshot, String newName, List<Nic> newNetworks, boolean self) {
         List<Disk> begun = self ? disks : disksOfCopy();
         ResolvedSpec next = SavedState.of(this)
                 .map(saved -> new Restore(saved, self ? Origin.SAME_VM : Origin.OTHER_VM, snapshot))

@@ -170,16 +170,16 @@ public record SnapshotEntry(
 
     /** Returns the spec that restores the original VM to this snapshot. */
     public ResolvedSpec back(String snapshot) {
-        return spec.goingOn(snapshot, spec.name(), spec.networks(), true);
+        return spec.restoredAs(snapshot, spec.name(), spec.networks(), true);
     }
 
     /** Returns the spec of a clone of this snapshot, with its own name and addresses. */
     public ResolvedSpec another(String snapshot, String name) {
         return whole(snapshot)
-                .goingOn(
+                .restoredAs(
                         snapshot,
                         name,
-                        spec.networks().stream().map(ResolvedSpec.Nic::another).toList(),
+                        spec.networks().stream().map(ResolvedSpec.Nic::forClone).toList(),
                         false);
     }
 

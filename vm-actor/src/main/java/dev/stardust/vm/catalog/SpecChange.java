@@ -15,16 +15,16 @@ public final class SpecChange {
     public static final String DISK_SIZE = "diskSize";
 
     /** The deployment file's names for fields of {@link ResolvedSpec}. */
-    private static final Map<String, String> WORDS = new LinkedHashMap<>();
+    private static final Map<String, String> FILE_FIELD_NAMES = new LinkedHashMap<>();
 
     static {
-        WORDS.put("memoryMib", "memory");
-        WORDS.put("boot", "kernel, args or fastBoot");
-        WORDS.put("linux", "kernel");
-        WORDS.put("workload", "command or environment");
-        WORDS.put("strict", "isolation");
-        WORDS.put("folders", "volumes");
-        WORDS.put("terminal", "console");
+        FILE_FIELD_NAMES.put("memoryMib", "memory");
+        FILE_FIELD_NAMES.put("boot", "kernel, args or fastBoot");
+        FILE_FIELD_NAMES.put("linux", "kernel");
+        FILE_FIELD_NAMES.put("workload", "command or environment");
+        FILE_FIELD_NAMES.put("strict", "isolation");
+        FILE_FIELD_NAMES.put("folders", "volumes");
+        FILE_FIELD_NAMES.put("terminal", "console");
     }
 
     /** Fields of {@link ResolvedSpec} that describe the saved state that a VM resumes. They are reported as one. */
@@ -184,7 +184,7 @@ public final class SpecChange {
             if (field.equals("extras")) {
                 addExtras(old.path(field), now.path(field), different);
             } else if (!old.path(field).equals(now.path(field))) {
-                different.add(SAVED_STATE.contains(field) ? savedState : WORDS.getOrDefault(field, field));
+                different.add(SAVED_STATE.contains(field) ? savedState : FILE_FIELD_NAMES.getOrDefault(field, field));
             }
         }
         return List.copyOf(different);
@@ -204,7 +204,7 @@ public final class SpecChange {
         now.fieldNames().forEachRemaining(devices::add);
         for (String device : devices) {
             if (!old.path(device).equals(now.path(device))) {
-                different.add(WORDS.getOrDefault(device, device));
+                different.add(FILE_FIELD_NAMES.getOrDefault(device, device));
             }
         }
     }

@@ -19,7 +19,7 @@ import java.util.TreeSet;
 /** Looks up the images, bases and kernels that a VM's spec names. */
 final class SpecResolver {
     /** The default minimum size of a root disk that can grow. Only written blocks use host space. */
-    private static final long ROOM_BYTES = 10L << 30;
+    private static final long DEFAULT_ROOT_BYTES = 10L << 30;
 
     private SpecResolver() {}
 
@@ -107,7 +107,7 @@ final class SpecResolver {
     }
 
     private static Disk disk(String vm, VmSpec.Disk disk, ImageEntry image, boolean roomy, Sizes sizes) {
-        long usual = roomy && !disk.readOnly() ? ROOM_BYTES : 0;
+        long usual = roomy && !disk.readOnly() ? DEFAULT_ROOT_BYTES : 0;
         long wanted = disk.sizeMib() == null ? Math.max(usual, image.sizeBytes()) : (long) disk.sizeMib() << 20;
         if (wanted < image.sizeBytes()) {
             throw new ClusterException(

@@ -12,12 +12,12 @@ import java.util.stream.IntStream;
  */
 final class AwaitedExtents implements Consumer<int[]> {
     /** Reports are repeated, because a disconnected node misses them. */
-    private static final long TELL_AGAIN_NS = TimeUnit.SECONDS.toNanos(1);
+    private static final long REPEAT_INTERVAL_NS = TimeUnit.SECONDS.toNanos(1);
 
     private final String event;
     private final ChunkId root;
     private final DiskEvents events;
-    private final BitSet told = new BitSet();
+    private final BitSet reported = new BitSet();
     private long toldSinceNs = System.nanoTime();
 
     /** @param event {@link MissedExtents#AWAITED} or {@link MissedExtents#DAMAGED} */
@@ -30,16 +30,16 @@ final class AwaitedExtents implements Consumer<int[]> {
     @Override
     public synchronized void accept(int[] extents) {
         long nowNs = System.nanoTime();
-        if (nowNs - toldSinceNs > TELL_AGAIN_NS) {
-            told.clear();
+        if (nowNs - toldSinceNs > REPEAT_INTERVAL_NS) {
+            reported.clear();
             toldSinceNs = nowNs;
         }
         int[] fresh = IntStream.of(extents)
-                .filter(extent -> !told.get(extent))
+                .filter(extent -> !reported.get(extent))
                 .limit(MissedExtents.MOST)
                 .toArray();
         if (fresh.length > 0) {
-            IntStream.of(fresh).forEach(told::set);
+            IntStream.of(fresh).forEach(reported::set);
             events.emit(event, new MissedExtents(root.toString(), fresh));
         }
     }

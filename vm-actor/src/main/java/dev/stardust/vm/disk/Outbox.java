@@ -32,9 +32,9 @@ public final class Outbox implements AutoCloseable {
     private static final long USUAL_NS = TimeUnit.SECONDS.toNanos(5);
 
     /** A pending request prevents pausing the VM, so a request gives up after this time and the device retries it. */
-    private static final long PATIENCE_NS = TimeUnit.MILLISECONDS.toNanos(500);
+    private static final long REQUEST_TIMEOUT_NS = TimeUnit.MILLISECONDS.toNanos(500);
 
-    private static final long LOOK_NS = TimeUnit.MICROSECONDS.toNanos(300);
+    private static final long POLL_INTERVAL_NS = TimeUnit.MICROSECONDS.toNanos(300);
 
     private final Volume volume;
     private final Path given;
@@ -85,7 +85,7 @@ public final class Outbox implements AutoCloseable {
             throw waits();
         }
         if (bytes >= FULL_BYTES) {
-            give(System.nanoTime() + PATIENCE_NS);
+            handOver(System.nanoTime() + REQUEST_TIMEOUT_NS);
         }
         if (file == null) {
             Files.deleteIfExists(filling);
@@ -94,10 +94,10 @@ public final class Outbox implements AutoCloseable {
     }
 
     synchronized void flush() throws IOException {
-        long endNs = System.nanoTime() + PATIENCE_NS;
+        long endNs = System.nanoTime() + REQUEST_TIMEOUT_NS;
         try {
             if (bytes > 0) {
-                give(endNs);
+                handOver(endNs);
             }
             volume.flush();
             awaitTaken(endNs);
@@ -108,7 +108,7 @@ public final class Outbox implements AutoCloseable {
         }
     }
 
-    private void give(long endNs) throws IOException {
+    private void handOver(long endNs) throws IOException {
         awaitTaken(endNs);
         file.truncate(bytes); // Drops a partial record left by a write that ran out of space.
         Files.move(filling, given, StandardCopyOption.ATOMIC_MOVE);
@@ -121,7 +121,7 @@ public final class Outbox implements AutoCloseable {
             if (System.nanoTime() - endNs >= 0) {
                 throw waits();
             }
-            LockSupport.parkNanos(LOOK_NS);
+            LockSupport.parkNanos(POLL_INTERVAL_NS);
         }
     }
 

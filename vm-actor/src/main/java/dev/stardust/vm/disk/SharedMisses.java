@@ -24,15 +24,15 @@ final class SharedMisses implements IntConsumer {
     @Override
     public synchronized void accept(int extent) {
         if (missed.isEmpty()) {
-            LATER.execute(this::tell);
+            LATER.execute(this::report);
         }
         missed.set(extent);
         if (missed.cardinality() == MissedExtents.MOST) {
-            tell();
+            report();
         }
     }
 
-    private synchronized void tell() {
+    private synchronized void report() {
         if (!missed.isEmpty()) {
             events.emit(
                     MissedExtents.SHARED,

@@ -29,7 +29,7 @@ final class MemoryRounds implements AutoCloseable {
     }
 
     /** Copies all RAM while the guest runs, then repeats for the dirty pages as long as each round halves them. */
-    void ahead() throws IOException {
+    void preCopy() throws IOException {
         machine.startDirtyLog();
         logs = true;
         machine.collectDirty(pages);
@@ -48,7 +48,7 @@ final class MemoryRounds implements AutoCloseable {
     }
 
     /** Selects the remaining pages while the guest is paused. The following {@link #copy} does not call the machine. */
-    void chooseLast() {
+    void selectFinalPages() {
         finished = true;
         if (logs) {
             machine.collectDirty(pages);

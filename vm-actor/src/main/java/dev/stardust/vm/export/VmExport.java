@@ -43,11 +43,11 @@ final class VmExport {
                 BaseExport.OP,
                 op(all, VmExport::export),
                 BaseExport.MOMENT,
-                op(all, VmExport::moment),
+                op(all, VmExport::pauseAndExport),
                 BaseExport.AHEAD,
-                op(all, VmExport::ahead),
+                op(all, VmExport::preCopy),
                 BaseExport.OWN,
-                op(all, VmExport::own),
+                op(all, VmExport::exportPrivatePages),
                 BaseExport.DONE,
                 op(all, (export, args) -> export.done()));
     }
@@ -93,14 +93,14 @@ final class VmExport {
         done();
     }
 
-    private Reply ahead(JsonNode args) throws IOException {
+    private Reply preCopy(JsonNode args) throws IOException {
         done(); // Discards an export left by a node that died.
         rounds = begin(args);
-        rounds.ahead();
+        rounds.preCopy();
         return NO_LAYERS;
     }
 
-    private Reply own(JsonNode args) throws IOException {
+    private Reply exportPrivatePages(JsonNode args) throws IOException {
         GuestMemory memory = vm.machineAs(LocalMachine.class).memory();
         DirtyBitmap pages = DirtyBitmap.forBytes(memory.sizeBytes());
         memory.addTouched(pages);
@@ -111,7 +111,7 @@ final class VmExport {
         return NO_LAYERS;
     }
 
-    private Taken moment(JsonNode args) throws IOException {
+    private Taken pauseAndExport(JsonNode args) throws IOException {
         Machine machine = vm.machine();
         long beganNs = System.nanoTime();
         byte[] state;
@@ -154,7 +154,7 @@ final class VmExport {
             done();
             rounds = begin(args);
         }
-        rounds.chooseLast();
+        rounds.selectFinalPages();
         return rounds;
     }
 

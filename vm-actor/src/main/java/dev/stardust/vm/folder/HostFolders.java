@@ -64,7 +64,7 @@ public final class HostFolders {
         if (folders.isEmpty()) {
             return List.of();
         }
-        FolderProgram program = FolderProgram.find();
+        Virtiofsd program = Virtiofsd.find();
         List<SharedFolder> served = new ArrayList<>();
         try {
             for (FolderMount folder : folders) {
@@ -79,7 +79,7 @@ public final class HostFolders {
         }
     }
 
-    private static void start(FolderProgram program, Path vm, String tag, FolderMount mount) throws IOException {
+    private static void start(Virtiofsd program, Path vm, String tag, FolderMount mount) throws IOException {
         Path folder = Path.of(mount.folder());
         if (!Files.isDirectory(folder)) {
             throw new IOException(

@@ -76,7 +76,7 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
         }
 
         BootPlan disk(Path work) throws IOException {
-            FoundSystem found = look(work);
+            FoundSystem found = inspect(work);
             notes.addAll(found.notes());
             boolean chosen = request.kernel() != null || request.root() != null || request.mode() == Mode.WANTED;
             if (found.kernel() != null && request.kernel() == null) {
@@ -124,7 +124,7 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
             return shared(root, type, init ? IMAGES_OWN_INIT : ImageBoot.AGENT, found.args(), workload());
         }
 
-        private FoundSystem look(Path work) throws IOException {
+        private FoundSystem inspect(Path work) throws IOException {
             try {
                 return SystemFinder.find(disk.path(), work);
             } catch (IOException e) {

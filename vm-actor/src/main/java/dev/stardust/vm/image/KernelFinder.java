@@ -120,7 +120,7 @@ final class KernelFinder {
                 in.files().copy(linux.get(), kernel(), KernelImage.MAX_PACKED_BYTES);
                 copy(in.files(), initrds);
                 String version = linux.get().name().replaceFirst("^" + PREFIX, "");
-                return new FoundSystem.OwnKernel(version, kernel(), initrd(), GrubWords.ofLine(entry.options()));
+                return new FoundSystem.OwnKernel(version, kernel(), initrd(), GrubCommandLine.ofLine(entry.options()));
             }
         }
         return null;
@@ -188,7 +188,7 @@ final class KernelFinder {
                 if (image.has(UnifiedKernel.KERNEL) && image.has(UnifiedKernel.INITRD)) {
                     image.copy(UnifiedKernel.KERNEL, kernel());
                     image.copy(UnifiedKernel.INITRD, initrd());
-                    String words = GrubWords.ofLine(image.text(UnifiedKernel.WORDS, MAX_TEXT_BYTES));
+                    String words = GrubCommandLine.ofLine(image.text(UnifiedKernel.WORDS, MAX_TEXT_BYTES));
                     String version = image.text(UnifiedKernel.VERSION, 100).replaceAll("[^!-~]", "?");
                     Files.delete(copy);
                     return new FoundSystem.OwnKernel(

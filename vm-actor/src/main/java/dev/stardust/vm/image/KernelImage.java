@@ -77,10 +77,12 @@ public final class KernelImage {
 
     /** Returns the kernel version from the bzImage header, if it has one. */
     public Optional<String> version() {
-        return isBzImage() ? toldByHeader().filter(text -> VERSION.matcher(text).matches()) : Optional.empty();
+        return isBzImage()
+                ? versionInHeader().filter(text -> VERSION.matcher(text).matches())
+                : Optional.empty();
     }
 
-    private Optional<String> toldByHeader() {
+    private Optional<String> versionInHeader() {
         int at = SETUP_START + Short.toUnsignedInt(buffer().getShort(VERSION_POINTER));
         if (at == SETUP_START || at >= bytes.length) {
             return Optional.empty();

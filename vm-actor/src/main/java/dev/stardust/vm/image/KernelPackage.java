@@ -35,7 +35,7 @@ final class KernelPackage {
      *
      * @param kernel the file to create
      */
-    static void unpack(Path deb, Path kernel, ModulesFolder modules) throws IOException {
+    static void unpack(Path deb, Path kernel, ModuleCollector modules) throws IOException {
         try (ArArchiveInputStream ar = new ArArchiveInputStream(Files.newInputStream(deb))) {
             boolean hasData = false;
             for (ArArchiveEntry e = ar.getNextEntry(); e != null; e = ar.getNextEntry()) {
@@ -58,10 +58,10 @@ final class KernelPackage {
         }
     }
 
-    private static void unpackData(InputStream data, Path kernel, ModulesFolder modules) throws IOException {
+    private static void unpackData(InputStream data, Path kernel, ModuleCollector modules) throws IOException {
         CheckedTar tar = new CheckedTar(Compressed.unpacked(data), StandardCharsets.UTF_8);
         for (TarArchiveEntry e = tar.getNextEntry(); e != null; e = tar.getNextEntry()) {
-            String name = ModulesFolder.normal(e.getName());
+            String name = ModuleCollector.normal(e.getName());
             if (!e.isFile()) {
                 continue;
             }

@@ -21,7 +21,7 @@ public record KernelParts(String version, KernelFile kernel, Path modules) {
      * @throws BadKernelException naming the invalid file and the reason
      */
     public static KernelParts of(Path file, Path modules, Path folder) throws IOException {
-        ModulesFolder found = new ModulesFolder(Files.createDirectory(folder.resolve("tree")));
+        ModuleCollector found = new ModuleCollector(Files.createDirectory(folder.resolve("tree")));
         Path source = file;
         if (KernelPackage.is(file)) {
             source = folder.resolve("vmlinuz");
@@ -43,7 +43,7 @@ public record KernelParts(String version, KernelFile kernel, Path modules) {
         return new KernelParts(version, kernel, tar);
     }
 
-    private static void add(Path modules, ModulesFolder to) throws IOException {
+    private static void add(Path modules, ModuleCollector to) throws IOException {
         if (Files.isDirectory(modules)) {
             to.addFolder(modules);
         } else {

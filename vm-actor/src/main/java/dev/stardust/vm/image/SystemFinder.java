@@ -104,7 +104,8 @@ final class SystemFinder {
             return FoundSystem.nothing(notes);
         }
         FoundSystem.OwnKernel kernel = new KernelFinder(folder, notes).find(bootFolders(root, volumes));
-        String words = kernel != null && kernel.args() != null ? kernel.args() : GrubWords.of(configurations(root));
+        String words =
+                kernel != null && kernel.args() != null ? kernel.args() : GrubCommandLine.of(configurations(root));
         return new FoundSystem(
                 name(root),
                 root.root(),

@@ -29,7 +29,7 @@ public final class HostNetwork implements AutoCloseable {
     private final CommandRunner runner;
     private final NatNetwork nat;
     private final HostPorts ports = new HostPorts();
-    private final FirewallNotes firewall;
+    private final FirewallStatus firewall;
     private final String tapPrefix;
     private volatile NetworkState state;
 
@@ -39,14 +39,14 @@ public final class HostNetwork implements AutoCloseable {
     /** Whether this process restores the rules if they are deleted. */
     private boolean kept;
 
-    private RulesGuard guard;
+    private NatRulesMonitor guard;
 
     /** Loads the state file. Call {@link #recover} before any other method. */
     public HostNetwork(NetworkSettings settings, CommandRunner runner) {
         this.settings = settings;
         this.runner = runner;
         nat = new NatNetwork(settings, runner);
-        firewall = new FirewallNotes(runner);
+        firewall = new FirewallStatus(runner);
         tapPrefix = InterfaceNames.tapPrefix(settings.nodeId());
         state = NetworkState.read(settings.stateFile());
     }
@@ -62,7 +62,7 @@ public final class HostNetwork implements AutoCloseable {
             madeNat();
         }
         if (kept && nat) {
-            firewall.look(settings.bridge(), true);
+            firewall.check(settings.bridge(), true);
         }
     }
 
@@ -79,7 +79,7 @@ public final class HostNetwork implements AutoCloseable {
     private void madeNat() {
         natMade = true;
         if (kept && guard == null) {
-            guard = new RulesGuard(NatRules.table(settings.bridge()), this::restoreRules);
+            guard = new NatRulesMonitor(NatRules.table(settings.bridge()), this::restoreRules);
         }
     }
 
@@ -112,7 +112,7 @@ public final class HostNetwork implements AutoCloseable {
             Set<String> kept = left.nics().stream().map(GuestNic::tap).collect(Collectors.toSet());
             deleteTaps(tapsOnHost().filter(name -> !kept.contains(name)).toList());
         }
-        note(left);
+        saveState(left);
         if (!left.behindNat().isEmpty()) {
             nat.make(HostLinks.bridges(runner), Subnet.parse(state.subnet()), state.behindNat());
             madeNat();
@@ -147,7 +147,7 @@ public final class HostNetwork implements AutoCloseable {
         if (settings.passtFolder() != null && spec.bridge() == null) {
             GuestNic nic =
                     PasstNetwork.nic(settings.passtFolder(), vm, index, spec, mac(vm, index, spec), wantedAddress);
-            note(state.with(nic));
+            saveState(state.with(nic));
             startPasst(nic);
             return nic;
         }
@@ -158,13 +158,13 @@ public final class HostNetwork implements AutoCloseable {
                             + spec.bridge() + " type bridge', or use a nat network");
         }
         GuestNic nic = spec.bridge() == null ? natNic(vm, index, spec, wantedAddress) : bridgedNic(vm, index, spec);
-        note(state.with(nic));
+        saveState(state.with(nic));
         try {
             if (nic.behindNat()) {
                 prepareNat(bridges, nic);
             }
             if (kept) {
-                firewall.look(nic.bridge(), nic.behindNat());
+                firewall.check(nic.bridge(), nic.behindNat());
             }
             requireTaps(TUN);
             // Workers have no capabilities, and some kernels let them open only a tap that their user owns.
@@ -239,7 +239,7 @@ public final class HostNetwork implements AutoCloseable {
         going.stream().filter(nic -> nic.socket() != null).forEach(PasstNetwork::stop);
         going.forEach(ports::close);
         deleteTaps(going.stream().map(GuestNic::tap).filter(Objects::nonNull).toList());
-        note(state.without(gone));
+        saveState(state.without(gone));
         if (going.stream().anyMatch(GuestNic::behindNat) && !state.behindNat().isEmpty()) {
             boolean rules = going.stream().anyMatch(nic -> !nic.ports().isEmpty());
             nat.update(Subnet.parse(state.subnet()), state.behindNat(), rules);
@@ -252,7 +252,7 @@ public final class HostNetwork implements AutoCloseable {
             natMade = false;
             stopGuard();
             nat.remove(HostLinks.bridges(runner), state.forwardingBefore());
-            note(state.withoutNat());
+            saveState(state.withoutNat());
         }
     }
 
@@ -285,7 +285,7 @@ public final class HostNetwork implements AutoCloseable {
 
     private GuestNic natNic(String vm, int index, NicSpec spec, String wantedAddress) {
         if (state.subnet() == null) {
-            note(state.withNat(nat.chooseSubnet(), nat.forwarding()));
+            saveState(state.withNat(nat.chooseSubnet(), nat.forwarding()));
         }
         Subnet subnet = Subnet.parse(state.subnet());
         int address = Addresses.choose(
@@ -349,7 +349,7 @@ public final class HostNetwork implements AutoCloseable {
         }
     }
 
-    private void note(NetworkState newState) {
+    private void saveState(NetworkState newState) {
         newState.write(settings.stateFile());
         state = newState;
     }

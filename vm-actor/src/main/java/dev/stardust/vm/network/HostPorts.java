@@ -87,7 +87,7 @@ final class HostPorts implements AutoCloseable {
     }
 
     /** Sleeps after an error, so that a persistent error does not cause a busy loop. */
-    static void rest() {
+    static void backOff() {
         try {
             Thread.sleep(REST_MS);
         } catch (InterruptedException e) {

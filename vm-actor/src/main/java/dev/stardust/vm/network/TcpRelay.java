@@ -39,13 +39,13 @@ final class TcpRelay implements Closeable {
                 if (callers.size() <= MAX_CONNECTIONS) {
                     HostPorts.thread(() -> connect(caller)).start();
                 } else {
-                    breakOff(caller);
+                    reset(caller);
                 }
             } catch (IOException e) {
-                HostPorts.rest(); // It is closed, or the process has too many files open.
+                HostPorts.backOff(); // It is closed, or the process has too many files open.
             }
         }
-        callers.forEach(this::breakOff);
+        callers.forEach(this::reset);
     }
 
     private void connect(Socket caller) {
@@ -57,8 +57,8 @@ final class TcpRelay implements Closeable {
                 side.setKeepAlive(true);
             }
         } catch (IOException e) {
-            breakOff(guest);
-            breakOff(caller);
+            reset(guest);
+            reset(caller);
             return;
         }
         AtomicInteger ways = new AtomicInteger(2);
@@ -77,13 +77,13 @@ final class TcpRelay implements Closeable {
                 callers.removeAll(List.of(from, to));
             }
         } catch (IOException e) {
-            breakOff(from);
-            breakOff(to);
+            reset(from);
+            reset(to);
         }
     }
 
     /** Closes with a TCP reset, so that the peer sees an error. */
-    private void breakOff(Socket socket) {
+    private void reset(Socket socket) {
         try (socket) {
             socket.setSoLinger(true, 0);
         } catch (IOException e) {

@@ -38,7 +38,8 @@ final class UdpRelay implements Closeable {
                         .send(new DatagramPacket(packet.getData(), packet.getLength(), target));
             } catch (IOException e) {
                 HostPorts
-                        .rest(); // The relay is closed or the guest is not listening. Dropping datagrams is acceptable.
+                        .backOff(); // The relay is closed or the guest is not listening. Dropping datagrams is
+                                    // acceptable.
             }
         }
         callers.values().forEach(DatagramSocket::close);

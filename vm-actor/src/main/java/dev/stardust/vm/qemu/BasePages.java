@@ -62,7 +62,7 @@ final class BasePages {
     }
 
     /** Writes pages from the view into QEMU's memory. */
-    void give(long firstPage, long count) {
+    void writeToGuest(long firstPage, long count) {
         if (copied != null) {
             copied.setRange(firstPage, count);
         }

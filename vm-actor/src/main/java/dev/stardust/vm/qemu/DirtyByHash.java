@@ -47,7 +47,7 @@ final class DirtyByHash implements WriteLog {
     public void collect(DirtyBitmap into, boolean running) {
         if (running) {
             refresh(); // Pausing the guest has already refreshed the view.
-            look(into);
+            scan(into);
         } else {
             all(into);
         }
@@ -59,19 +59,19 @@ final class DirtyByHash implements WriteLog {
     }
 
     /** Adds the pages whose hash has changed since the last scan. */
-    private void look(DirtyBitmap into) {
+    private void scan(DirtyBitmap into) {
         touched.clear();
         memory.addTouched(touched);
         ever.orInto(touched);
         touched.orInto(ever);
         touched.forEachRun((first, count) -> {
             for (long at = first; at < first + count; at += BATCH) {
-                look(at, (int) Math.min(BATCH, first + count - at), into);
+                scan(at, (int) Math.min(BATCH, first + count - at), into);
             }
         });
     }
 
-    private void look(long first, int count, DirtyBitmap into) {
+    private void scan(long first, int count, DirtyBitmap into) {
         long address = BufferUtil.address(hashes);
         hasher.hash(memory.address() + first * QemuHost.PAGE_BYTES, count, address);
         for (int i = 0; i < count; i++) {

@@ -20,7 +20,7 @@ final class KernelHandover {
     /** Loading normally takes under a second. This limit is below every worker request timeout. */
     private static final long LONGEST_S = 10;
 
-    private static final long LOOK_MS = 5;
+    private static final long POLL_MS = 5;
     private static final long COMMAND_MS = 10_000;
 
     private static final Pattern EIP = Pattern.compile("\\bEIP=(\\p{XDigit}{8})\\b");
@@ -36,7 +36,7 @@ final class KernelHandover {
             return;
         }
         long endNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(LONGEST_S);
-        while (isFirmware(monitor.tell("info registers", COMMAND_MS), machine.memoryMib())) {
+        while (isFirmware(monitor.executeHmp("info registers", COMMAND_MS), machine.memoryMib())) {
             if (System.nanoTime() - endNs > 0) {
                 LOG.warn(
                         "VM {} appears to be still in its firmware after {} s: if it hangs after a migration or"
@@ -45,7 +45,7 @@ final class KernelHandover {
                         LONGEST_S);
                 return;
             }
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(LOOK_MS));
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(POLL_MS));
         }
     }
 

@@ -45,7 +45,7 @@ final class Listener implements AutoCloseable {
     }
 
     /** Aborts a pending {@link #accept}. Thread-safe. */
-    void giveUp() {
+    void abort() {
         close();
     }
 

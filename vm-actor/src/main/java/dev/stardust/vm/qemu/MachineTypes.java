@@ -15,7 +15,7 @@ import java.util.regex.Pattern;
  */
 final class MachineTypes {
     /** The preferred type. Newer QEMU versions still support it, so guests can migrate to them. */
-    static final String USUAL = "pc-q35-7.2";
+    static final String PREFERRED = "pc-q35-7.2";
 
     private static final Pattern NAME =
             Pattern.compile("^pc-q35-([0-9]{1,3})\\.([0-9]{1,3})(?=\\s)", Pattern.MULTILINE);
@@ -54,7 +54,7 @@ final class MachineTypes {
         return NAME.matcher(help)
                 .results()
                 .filter(name -> version(name.group(1), name.group(2)) >= OLDEST)
-                .max(Comparator.comparing((MatchResult name) -> name.group().equals(USUAL))
+                .max(Comparator.comparing((MatchResult name) -> name.group().equals(PREFERRED))
                         .thenComparing(name -> version(name.group(1), name.group(2))))
                 .map(MatchResult::group)
                 .orElseThrow(() -> new IOException("this host's QEMU is older than 6.2: install a newer one"));

@@ -68,7 +68,7 @@ final class Monitor implements AutoCloseable {
      * @throws MachineException if QEMU reports an error, times out or has exited
      */
     JsonNode execute(String command, ObjectNode arguments, long timeoutMs) {
-        JsonNode said = await(command, order(command, arguments), timeoutMs);
+        JsonNode said = await(command, executeAsync(command, arguments), timeoutMs);
         if (said.has("error")) {
             throw new MachineException("QEMU rejected the command " + command + ": "
                     + said.path("error").path("desc").asText());
@@ -77,7 +77,7 @@ final class Monitor implements AutoCloseable {
     }
 
     /** Runs a human monitor (HMP) command that has no QMP equivalent, and returns its output. */
-    String tell(String line, long timeoutMs) {
+    String executeHmp(String line, long timeoutMs) {
         return execute(
                         "human-monitor-command",
                         JsonNodeFactory.instance.objectNode().put("command-line", line),
@@ -96,7 +96,7 @@ final class Monitor implements AutoCloseable {
     }
 
     /** Sends a command without waiting for the response. */
-    CompletableFuture<JsonNode> order(String command, ObjectNode arguments) {
+    CompletableFuture<JsonNode> executeAsync(String command, ObjectNode arguments) {
         CompletableFuture<JsonNode> answer = new CompletableFuture<>();
         long id;
         synchronized (this) {
@@ -147,7 +147,7 @@ final class Monitor implements AutoCloseable {
                     line.write(b);
                 } else {
                     if (line.size() > 1) {
-                        take(JSON.readTree(line.toByteArray()));
+                        dispatch(JSON.readTree(line.toByteArray()));
                     }
                     line.reset();
                 }
@@ -161,7 +161,7 @@ final class Monitor implements AutoCloseable {
         }
     }
 
-    private void take(JsonNode message) {
+    private void dispatch(JsonNode message) {
         if (message.has("QMP")) {
             greeted.complete(null);
         } else if (message.has("event")) {

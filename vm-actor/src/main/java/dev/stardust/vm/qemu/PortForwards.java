@@ -77,6 +77,6 @@ final class PortForwards {
 
     /** Returns QEMU's error message, or an empty string on success. */
     private String add(String rule) {
-        return monitor.tell("hostfwd_add " + rule, TIMEOUT_MS);
+        return monitor.executeHmp("hostfwd_add " + rule, TIMEOUT_MS);
     }
 }

@@ -30,7 +30,7 @@ public final class QemuFiles {
                 files.read(Path.of(path));
             }
         }
-        files.execute(Programs.require(RunningQemu.KILLER, "util-linux"))
+        files.execute(Programs.require(RunningQemu.SETPRIV, "util-linux"))
                 .execute(Programs.require(QemuCommand.PROGRAM, "qemu-system-x86"));
     }
 }

@@ -42,7 +42,7 @@ public final class QemuMachine implements LocalMachine {
     private volatile CompletableFuture<Void> stopped = new CompletableFuture<>();
 
     /** Whether the next STOP or RESUME event marks the start or the end of a migration's downtime. */
-    private volatile boolean moves;
+    private volatile boolean inHandover;
 
     // Used only on the machine's thread.
     private WriteLog dirty;
@@ -56,7 +56,7 @@ public final class QemuMachine implements LocalMachine {
         this.spec = spec;
         life = new MachineLife(spec.machine().name(), spec.machine().boot() != null, () -> 0, listener);
         SpaceWatch space = new SpaceWatch(life::waitsFor);
-        parts = QemuParts.build(spec, disks, host, space, this::heard, this::processEnded);
+        parts = QemuParts.build(spec, disks, host, space, this::onEvent, this::processEnded);
     }
 
     /**
@@ -127,7 +127,7 @@ public final class QemuMachine implements LocalMachine {
 
     @Override
     public CompletionStage<Void> destroy() {
-        return life.destroy(this::forgetWrites, parts::close);
+        return life.destroy(this::closeDirtyLog, parts::close);
     }
 
     @Override
@@ -158,10 +158,10 @@ public final class QemuMachine implements LocalMachine {
     @Override
     public void restoreAndResume(MachineState state) {
         life.operate("restore the state of", () -> {
-            moves = true;
+            inHandover = true;
             restore(state, true);
             doResume();
-            moves = false;
+            inHandover = false;
         });
         if (spec.machine().base() != null) {
             // Asynchronous, because the migration's commit waits for this thread.
@@ -205,9 +205,9 @@ public final class QemuMachine implements LocalMachine {
 
     private void saveRunning(Runnable paused, Runnable meanwhile) {
         awaitKernel();
-        parts.patience().answerAtOnce();
+        parts.retryingDisks().disableRetries();
         stopped = new CompletableFuture<>();
-        moves = true;
+        inHandover = true;
         try {
             saved = parts.seal(parts.state().save(state -> {
                 CompletableFuture.anyOf(stopped, state).join();
@@ -220,23 +220,23 @@ public final class QemuMachine implements LocalMachine {
             doPause();
             throw new MachineException(e.getMessage(), e);
         } finally {
-            moves = false;
+            inHandover = false;
         }
-        standsStill();
+        onPaused();
     }
 
     @Override
     public void startDirtyLog() {
         life.operate("track the dirty pages of", () -> {
             awaitKernel();
-            forgetWrites();
+            closeDirtyLog();
             dirty = parts.logWrites();
         });
     }
 
     @Override
     public void stopDirtyLog() {
-        life.operate("stop tracking the dirty pages of", this::forgetWrites);
+        life.operate("stop tracking the dirty pages of", this::closeDirtyLog);
     }
 
     /** Whether dirty pages are found by hashing. The final round then reports every touched page. */
@@ -244,7 +244,7 @@ public final class QemuMachine implements LocalMachine {
         return life.operate("query the dirty page tracking of", () -> dirty instanceof DirtyByHash);
     }
 
-    private void forgetWrites() {
+    private void closeDirtyLog() {
         if (dirty != null) {
             dirty.close();
             dirty = null;
@@ -272,7 +272,7 @@ public final class QemuMachine implements LocalMachine {
         }
         life.runs();
         saved = null;
-        parts.patience().letWait();
+        parts.retryingDisks().enableRetries();
         command("cont");
         if (first && !boots) {
             parts.forwards().openWhenFree();
@@ -284,9 +284,9 @@ public final class QemuMachine implements LocalMachine {
             return;
         }
         awaitKernel();
-        parts.patience().answerAtOnce();
+        parts.retryingDisks().disableRetries();
         command("stop");
-        standsStill();
+        onPaused();
     }
 
     /**
@@ -300,7 +300,7 @@ public final class QemuMachine implements LocalMachine {
         }
     }
 
-    private void standsStill() {
+    private void onPaused() {
         parts.serial().drain();
         if (dirty == null) {
             parts.refresh();
@@ -336,7 +336,7 @@ public final class QemuMachine implements LocalMachine {
     }
 
     /** Handles a QEMU event on the monitor's thread. */
-    private void heard(JsonNode event) {
+    private void onEvent(JsonNode event) {
         String name = event.path("event").asText();
         if (name.equals("SHUTDOWN")) {
             boolean reset = event.path("data").path("reason").asText().equals("guest-reset");
@@ -345,8 +345,8 @@ public final class QemuMachine implements LocalMachine {
                     : "";
         } else if (name.equals("GUEST_PANICKED")) {
             life.end(Phase.FAILED, "guest panicked");
-        } else if (moves && (name.equals("STOP") || name.equals("RESUME"))) {
-            moves = false;
+        } else if (inHandover && (name.equals("STOP") || name.equals("RESUME"))) {
+            inHandover = false;
             stopped.complete(null);
             // An emulated guest's clock stops while it is paused, so only QEMU can measure the downtime.
             JsonNode time = event.path("timestamp");

@@ -36,7 +36,7 @@ final class QemuParts {
     private final QemuHost host;
 
     private final List<BlockBackend> backends;
-    private final PatientDisks patience;
+    private final RetryingDisks retryingDisks;
 
     /** Excludes the disks, which the caller owns until the machine has been created. */
     private final Resources resources;
@@ -65,11 +65,11 @@ final class QemuParts {
 
         this.resources = resources;
         backends = new ArrayList<>(disks);
-        patience = new PatientDisks(space);
+        retryingDisks = new RetryingDisks(space);
         List<NbdExport> exports = new ArrayList<>();
         for (int i = 0; i < disks.size(); i++) {
             boolean readOnly = spec.machine().disks().get(i).readOnly();
-            exports.add(new NbdExport(QemuCommand.diskExport(i), patience.of(disks.get(i)), readOnly));
+            exports.add(new NbdExport(QemuCommand.diskExport(i), retryingDisks.of(disks.get(i)), readOnly));
         }
         for (QemuPart drive : spec.drives()) {
             exports.add(new NbdExport(drive.name(), drive.drive(), true));
@@ -80,7 +80,7 @@ final class QemuParts {
                 HostSystem.IS_LINUX
                         ? new ConsoleServer(spec.machine().console(), log, ConsoleThread.get())
                         : new ThreadedConsole(spec.machine().console(), log));
-        qemu = new RunningQemu(spec, host, console, patience, events, ended);
+        qemu = new RunningQemu(spec, host, console, retryingDisks, events, ended);
         resources.add(() -> Files.deleteIfExists(spec.socket(QemuCommand.AGENT_SOCKET)));
         for (QemuPart part : spec.parts()) {
             if (part.socket() != null) {
@@ -195,8 +195,8 @@ final class QemuParts {
     }
 
     /** Returns the retry policy of the disks. */
-    PatientDisks patience() {
-        return patience;
+    RetryingDisks retryingDisks() {
+        return retryingDisks;
     }
 
     PortForwards forwards() {
@@ -233,7 +233,7 @@ final class QemuParts {
     void filled(long firstPage, long count) {
         if (memory.file() < 0) {
             awaitStart();
-            basePages.give(firstPage, count);
+            basePages.writeToGuest(firstPage, count);
         }
     }
 

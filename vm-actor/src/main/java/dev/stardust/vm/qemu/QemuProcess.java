@@ -25,13 +25,13 @@ final class QemuProcess {
     private static final Logger LOG = LoggerFactory.getLogger(QemuProcess.class);
     private static final int STACK_BYTES = 256 << 10;
     private static final int PIECE_BYTES = 16 << 10;
-    private static final int LAST_WORDS_BYTES = 2_000;
+    private static final int OUTPUT_TAIL_BYTES = 2_000;
 
     private final String name;
     private final CompletableFuture<Process> started = new CompletableFuture<>();
     private final CompletableFuture<Integer> status = new CompletableFuture<>();
     private final CompletableFuture<Integer> exit = new CompletableFuture<>();
-    private final StringBuilder lastWords = new StringBuilder();
+    private final StringBuilder outputTail = new StringBuilder();
 
     private QemuProcess(String name) {
         this.name = name;
@@ -56,10 +56,10 @@ final class QemuProcess {
                 .redirectErrorStream(true);
         Programs.keepOnly(Set.of("PATH", "LANG", "TZ"), builder);
         builder.environment().putAll(environment);
-        qemu.thread("qemu-", () -> qemu.live(builder, files));
+        qemu.thread("qemu-", () -> qemu.startAndWait(builder, files));
         try {
             Process process = qemu.started.get();
-            qemu.thread("words-", () -> qemu.listen(process.getInputStream()));
+            qemu.thread("words-", () -> qemu.readOutput(process.getInputStream()));
             return qemu;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -76,7 +76,7 @@ final class QemuProcess {
     }
 
     /** Runs on QEMU's parent thread. Landlock restricts this thread like QEMU, so it calls no listeners. */
-    private void live(ProcessBuilder builder, Landlock files) {
+    private void startAndWait(ProcessBuilder builder, Landlock files) {
         Process process;
         try {
             if (files != null) {
@@ -128,21 +128,21 @@ final class QemuProcess {
     }
 
     /** Returns the end of the process's output. */
-    String lastWords() {
-        synchronized (lastWords) {
-            return lastWords.toString().strip();
+    String outputTail() {
+        synchronized (outputTail) {
+            return outputTail.toString().strip();
         }
     }
 
-    private void listen(InputStream said) {
+    private void readOutput(InputStream said) {
         byte[] piece = new byte[PIECE_BYTES];
         try (said) {
             for (int n = said.read(piece); n >= 0; n = said.read(piece)) {
                 String text = new String(piece, 0, n, StandardCharsets.UTF_8);
                 LOG.info("QEMU of {}: {}", name, text.strip());
-                synchronized (lastWords) {
-                    lastWords.append(text);
-                    lastWords.delete(0, Math.max(0, lastWords.length() - LAST_WORDS_BYTES));
+                synchronized (outputTail) {
+                    outputTail.append(text);
+                    outputTail.delete(0, Math.max(0, outputTail.length() - OUTPUT_TAIL_BYTES));
                 }
             }
         } catch (IOException e) {

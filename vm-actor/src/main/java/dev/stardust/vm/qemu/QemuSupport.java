@@ -22,7 +22,7 @@ public record QemuSupport(boolean usable, Accelerator accelerator, String why) {
         Accelerator accelerator = wanted != null ? wanted : best(HostSystem.HERE, System.getProperty("os.arch"), kvm);
         try {
             if (HostSystem.IS_LINUX) {
-                Programs.require(RunningQemu.KILLER, "util-linux");
+                Programs.require(RunningQemu.SETPRIV, "util-linux");
             }
             return new QemuSupport(
                     true,

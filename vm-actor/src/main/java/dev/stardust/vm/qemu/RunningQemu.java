@@ -23,9 +23,9 @@ final class RunningQemu {
     private static final long CONNECT_MS = 30_000;
     private static final long COMMAND_MS = 10_000;
     private static final long QUIT_MS = 2_000;
-    private static final long LAST_WORDS_MS = 1_000;
+    private static final long OUTPUT_WAIT_MS = 1_000;
     /** The program that makes the kernel kill QEMU when its parent thread exits. */
-    static final String KILLER = "setpriv";
+    static final String SETPRIV = "setpriv";
 
     /** RAM is passed as standard input, because QEMU may not open the worker's file descriptors. */
     private static final String INPUT = "/proc/self/fd/0";
@@ -35,7 +35,7 @@ final class RunningQemu {
     private final QemuSpec spec;
     private final QemuHost host;
     private final ConsoleBackend console;
-    private final PatientDisks patience;
+    private final RetryingDisks retryingDisks;
     private final Consumer<JsonNode> events;
     private final BiConsumer<Integer, String> ended;
 
@@ -52,13 +52,13 @@ final class RunningQemu {
             QemuSpec spec,
             QemuHost host,
             ConsoleBackend console,
-            PatientDisks patience,
+            RetryingDisks patience,
             Consumer<JsonNode> events,
             BiConsumer<Integer, String> ended) {
         this.spec = spec;
         this.host = host;
         this.console = console;
-        this.patience = patience;
+        this.retryingDisks = patience;
         this.events = events;
         this.ended = ended;
     }
@@ -74,7 +74,7 @@ final class RunningQemu {
         MachineSpec machine = spec.machine();
         List<String> words = new ArrayList<>();
         if (HostSystem.IS_LINUX) {
-            words.add(Programs.require(KILLER, "util-linux").toString());
+            words.add(Programs.require(SETPRIV, "util-linux").toString());
             words.addAll(List.of("--pdeathsig", "KILL"));
         }
         words.add(Programs.require(QemuCommand.PROGRAM, "qemu-system-x86").toString());
@@ -93,18 +93,18 @@ final class RunningQemu {
                     environment,
                     host.files());
             process = begun;
-            resources.add(this::end);
+            resources.add(this::stop);
             // If QEMU exits early, stop waiting for its connections.
             begun.onExit(status -> {
-                forSerial.giveUp();
-                forMonitor.giveUp();
+                forSerial.abort();
+                forMonitor.abort();
             });
             connect(forSerial, forMonitor);
             begun.onExit(status -> {
                 if (status == 0) {
                     monitor.awaitEnd(QUIT_MS); // The exit reason is in QEMU's last event, which another thread reads.
                 }
-                ended.accept(status, begun.lastWords());
+                ended.accept(status, begun.outputTail());
             });
         }
         state = resources.add(new StateStream(monitor, spec.folder()));
@@ -121,21 +121,21 @@ final class RunningQemu {
         String name = spec.machine().name();
         try {
             serial = new SerialLine(forSerial.accept(CONNECT_MS), console, name);
-            monitor = new Monitor(forMonitor.accept(CONNECT_MS), name, this::heard);
+            monitor = new Monitor(forMonitor.accept(CONNECT_MS), name, this::onEvent);
             monitor.negotiate(CONNECT_MS);
         } catch (IOException | MachineException e) {
-            process.awaitExit(LAST_WORDS_MS);
-            String words = process.lastWords();
+            process.awaitExit(OUTPUT_WAIT_MS);
+            String words = process.outputTail();
             throw new IOException("QEMU did not start: " + (words.isEmpty() ? e.getMessage() : words), e);
         }
     }
 
-    private void heard(JsonNode event) {
+    private void onEvent(JsonNode event) {
         if (event.path("event").asText().equals("SHUTDOWN")) {
-            patience.answerAtOnce(); // QEMU cannot exit while a disk request is pending.
+            retryingDisks.disableRetries(); // QEMU cannot exit while a disk request is pending.
         }
         if (event.path("event").asText().equals("MIGRATION") && state != null) {
-            state.heard(event.path("data").path("status").asText());
+            state.onMigrationStatus(event.path("data").path("status").asText());
         }
         events.accept(event);
     }
@@ -175,19 +175,19 @@ final class RunningQemu {
             if (runs) {
                 state.expect();
                 // Sending cont before the state makes QEMU resume the guest as soon as it is loaded.
-                var unused = monitor.order("cont", JsonNodeFactory.instance.objectNode());
+                var unused = monitor.executeAsync("cont", JsonNodeFactory.instance.objectNode());
             }
             state.restore(stream);
         } catch (IOException | MachineException e) {
             // If QEMU cannot load a state, it prints the reason and exits.
             boolean told =
-                    process.awaitExit(LAST_WORDS_MS) && !process.lastWords().isEmpty();
-            throw new MachineException(told ? process.lastWords() : e.getMessage(), e);
+                    process.awaitExit(OUTPUT_WAIT_MS) && !process.outputTail().isEmpty();
+            throw new MachineException(told ? process.outputTail() : e.getMessage(), e);
         }
     }
 
-    private void end() {
-        patience.answerAtOnce();
+    private void stop() {
+        retryingDisks.disableRetries();
         try {
             if (monitor != null) {
                 monitor.execute("quit", JsonNodeFactory.instance.objectNode(), QUIT_MS);

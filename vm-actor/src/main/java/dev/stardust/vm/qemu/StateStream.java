@@ -57,7 +57,7 @@ final class StateStream implements AutoCloseable {
     }
 
     /** Handles a migration status event from QEMU. */
-    void heard(String status) {
+    void onMigrationStatus(String status) {
         if (ENDS.contains(status)) {
             end.complete(status);
         }
@@ -137,7 +137,7 @@ final class StateStream implements AutoCloseable {
     }
 
     private byte[] readAll(SocketChannel channel) throws IOException {
-        KeptBytes state = new KeptBytes(MAX_BYTES);
+        BoundedBuffer state = new BoundedBuffer(MAX_BYTES);
         state.addAll(Channels.newInputStream(channel));
         awaitEnd();
         return state.toArray();

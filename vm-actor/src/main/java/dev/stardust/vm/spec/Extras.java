@@ -27,7 +27,7 @@ public record Extras(
     private static final String VSOCK = "vsock";
 
     /** Always serialized, even when off. Deploys compare digests of this JSON, so its form must not change. */
-    private static final Set<String> ALWAYS_TOLD = Set.of("rng", VSOCK, "balloon", "terminal");
+    private static final Set<String> ALWAYS_SERIALIZED = Set.of("rng", VSOCK, "balloon", "terminal");
 
     public Extras {
         devices = DeviceKinds.known(devices);
@@ -46,7 +46,7 @@ public record Extras(
     Map<String, Object> json() {
         Map<String, Object> all = new LinkedHashMap<>();
         DeviceKinds.ALL.forEach(kind -> {
-            if (devices.containsKey(kind.key()) || ALWAYS_TOLD.contains(kind.key())) {
+            if (devices.containsKey(kind.key()) || ALWAYS_SERIALIZED.contains(kind.key())) {
                 all.put(kind.key(), devices.getOrDefault(kind.key(), BooleanNode.FALSE));
             }
         });

@@ -79,7 +79,7 @@ public final class HostedMachine {
     }
 
     /** Reassigns the machine to another VM. */
-    void become(CreateMachine next, long uptimeMs) {
+    void reassign(CreateMachine next, long uptimeMs) {
         formerUptimeMs = uptimeMs;
         spec = next;
         placement = new Placement(next.epoch(), next.tag());

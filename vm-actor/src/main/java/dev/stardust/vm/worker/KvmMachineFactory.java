@@ -63,7 +63,7 @@ final class KvmMachineFactory implements MachineFactory {
         for (int i = 0; i < devices.nics().size(); i++) {
             made.add(devices.nics().get(i).ofKvm(i));
             parts.opened().add(made.get(i).device());
-            if (isTold(parts.spec()) && made.get(i).device() instanceof NetDevice network) {
+            if (expectsNewIdentity(parts.spec()) && made.get(i).device() instanceof NetDevice network) {
                 network.expectCopy();
             }
         }
@@ -81,7 +81,7 @@ final class KvmMachineFactory implements MachineFactory {
      * Whether the VM resumes saved state outside a migration and may have a guest agent that will receive a new
      * identity.
      */
-    private static boolean isTold(CreateMachine spec) {
+    private static boolean expectsNewIdentity(CreateMachine spec) {
         return spec.base() != null
                 && spec.tag().isEmpty()
                 && spec.devices().others().containsKey("vsock");

@@ -151,7 +151,7 @@ final class MachineOps implements AutoCloseable {
                         throw new CompletionException(
                                 new WorkerException(WorkerException.Code.MACHINE, e.getMessage(), e));
                     } finally {
-                        table.giveUp(spec.vm());
+                        table.releaseName(spec.vm());
                     }
                 },
                 builder);
@@ -176,15 +176,15 @@ final class MachineOps implements AutoCloseable {
     private HostedMachine build(CreateMachine spec) throws IOException {
         // Phase changes before the factory returns are dropped: the node does not know the machine yet.
         AtomicReference<HostedMachine> hosted = new AtomicReference<>();
-        hosted.set(new HostedMachine(spec, factory.create(spec, new Teller(hosted), events)));
+        hosted.set(new HostedMachine(spec, factory.create(spec, new EventForwarder(hosted), events)));
         return hosted.get();
     }
 
     /** Forwards a machine's events to the node. */
-    private final class Teller implements MachineListener {
+    private final class EventForwarder implements MachineListener {
         private final AtomicReference<HostedMachine> hosted;
 
-        Teller(AtomicReference<HostedMachine> hosted) {
+        EventForwarder(AtomicReference<HostedMachine> hosted) {
             this.hosted = hosted;
         }
 

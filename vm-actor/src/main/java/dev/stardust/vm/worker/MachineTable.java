@@ -59,7 +59,7 @@ final class MachineTable {
         }
     }
 
-    synchronized void giveUp(String vm) {
+    synchronized void releaseName(String vm) {
         reserved.remove(vm);
     }
 
@@ -85,9 +85,9 @@ final class MachineTable {
 
     synchronized void rename(HostedMachine machine, CreateMachine next, long uptimeMs) {
         reserve(next.vm());
-        giveUp(next.vm());
+        releaseName(next.vm());
         remove(machine);
-        machine.become(next, uptimeMs);
+        machine.reassign(next, uptimeMs);
         add(machine);
     }
 

@@ -20,12 +20,12 @@ final class WorkerFence {
     private long atNs = UNKNOWN;
 
     /** The deadline last sent to each worker, by worker id. */
-    private final Map<String, Long> told = new HashMap<>();
+    private final Map<String, Long> sentDeadlines = new HashMap<>();
 
     /** Sets a new deadline. Completes when all of these workers have acknowledged it. */
     CompletableFuture<Void> move(long newAtNs, Stream<WorkerHandle> workers) {
         atNs = newAtNs;
-        return CompletableFuture.allOf(workers.map(this::tell).toArray(CompletableFuture[]::new));
+        return CompletableFuture.allOf(workers.map(this::sendDeadline).toArray(CompletableFuture[]::new));
     }
 
     /** Sends the deadline to a worker that is about to get a VM. Completes when the worker has acknowledged it. */
@@ -36,17 +36,17 @@ final class WorkerFence {
                     "its host has no valid cluster lease, so the VM may already run on another host: check"
                             + " 'stardust cluster status'");
         }
-        return tell(worker);
+        return sendDeadline(worker);
     }
 
-    private CompletableFuture<?> tell(WorkerHandle worker) {
-        told.merge(worker.id(), atNs, (before, now) -> hasPassed(before) ? before : now);
+    private CompletableFuture<?> sendDeadline(WorkerHandle worker) {
+        sentDeadlines.merge(worker.id(), atNs, (before, now) -> hasPassed(before) ? before : now);
         return worker.request(Protocol.FENCE, new Protocol.Fence(atNs));
     }
 
     /** Returns why a worker died: the fence if its deadline has passed, otherwise {@code reason}. */
-    String death(String worker, String reason) {
-        Long last = told.remove(worker);
+    String deathReason(String worker, String reason) {
+        Long last = sentDeadlines.remove(worker);
         return last != null && hasPassed(last) ? ENDED : reason;
     }
 

@@ -148,7 +148,7 @@ final class WorkerFiles {
                 .read(made(DataLayout.bootFiles(data)))
                 // Allow the parent of the aeron directory, because a restarted node recreates that directory.
                 .write(made(DataLayout.run(data)))
-                .write(made(only == null ? vms : use.spare() ? SpareFolder.of(folder) : vms.resolve(only.vm())))
+                .write(made(only == null ? vms : use.spare() ? SpareDirectory.of(folder) : vms.resolve(only.vm())))
                 .write(folder);
     }
 

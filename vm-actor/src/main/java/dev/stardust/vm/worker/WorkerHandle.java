@@ -35,8 +35,8 @@ final class WorkerHandle {
     private final RunningWorker process;
     private volatile WorkerClient client;
     private volatile WorkerException refusal;
-    private volatile boolean over;
-    private volatile int speaks = Protocol.VERSION;
+    private volatile boolean closed;
+    private volatile int protocolVersion = Protocol.VERSION;
     private long retryMs = FIRST_RETRY_MS;
 
     WorkerHandle(Path folder, WorkerSettings settings, WorkersLoop loop, Observer observer, RunningWorker process) {
@@ -68,13 +68,13 @@ final class WorkerHandle {
         return current == null
                 ? CompletableFuture.failedFuture(unreachable())
                 : current.request(op, body, timeout)
-                        .exceptionallyCompose(
-                                failure -> CompletableFuture.failedFuture(told(WorkerException.of(failure))));
+                        .exceptionallyCompose(failure ->
+                                CompletableFuture.failedFuture(explainForOlderWorker(WorkerException.of(failure))));
     }
 
     /** Replaces an older worker's "unknown operation" error with advice for the user. */
-    private WorkerException told(WorkerException failure) {
-        return failure.code() == WorkerException.Code.UNKNOWN_OP && speaks < Protocol.VERSION
+    private WorkerException explainForOlderWorker(WorkerException failure) {
+        return failure.code() == WorkerException.Code.UNKNOWN_OP && protocolVersion < Protocol.VERSION
                 ? new WorkerException(
                         failure.code(),
                         "the VM was started by an older Stardust version that does not support this operation: stop"
@@ -85,7 +85,7 @@ final class WorkerHandle {
 
     private WorkerException unreachable() {
         WorkerException known = refusal;
-        if (over) {
+        if (closed) {
             return new WorkerException(
                     WorkerException.Code.LOST, "worker " + id() + " (process " + process.pid() + ") has exited");
         }
@@ -96,7 +96,7 @@ final class WorkerHandle {
 
     /** Retries until the worker responds, the worker dies or the handle is closed. */
     void connect() {
-        if (over) {
+        if (closed) {
             return;
         }
         if (!process.isAlive()) {
@@ -110,13 +110,13 @@ final class WorkerHandle {
             retryLater();
             return;
         }
-        WorkersLoop.unattended(made[0].request(
+        WorkersLoop.logFailure(made[0].request(
                         Protocol.HELLO,
-                        new Protocol.Hello(speaks, settings.nodeId(), settings.clusterUuid()),
+                        new Protocol.Hello(protocolVersion, settings.nodeId(), settings.clusterUuid()),
                         settings.requestTimeout())
                 .handleAsync(
                         (body, failure) -> {
-                            greeted(made[0], body, failure);
+                            onHelloReply(made[0], body, failure);
                             return null;
                         },
                         loop));
@@ -124,7 +124,7 @@ final class WorkerHandle {
 
     /** Disconnects. The worker keeps running. */
     void close() {
-        over = true;
+        closed = true;
         WorkerClient current = client;
         client = null;
         if (current != null) {
@@ -132,8 +132,8 @@ final class WorkerHandle {
         }
     }
 
-    private void greeted(WorkerClient candidate, JsonNode body, Throwable failure) {
-        if (over) {
+    private void onHelloReply(WorkerClient candidate, JsonNode body, Throwable failure) {
+        if (closed) {
             candidate.close();
             return;
         }
@@ -148,13 +148,13 @@ final class WorkerHandle {
             observer.connected(this, hello);
         } catch (WorkerException e) {
             candidate.close();
-            int older = speaks - 1;
+            int older = protocolVersion - 1;
             if (e.code() == WorkerException.Code.VERSION && older >= Protocol.OLDEST) {
-                speaks = older;
+                protocolVersion = older;
                 connect();
                 return;
             }
-            speaks = Protocol.VERSION;
+            protocolVersion = Protocol.VERSION;
             boolean forGood = e.code() == WorkerException.Code.VERSION || e.code() == WorkerException.Code.WRONG_OWNER;
             if (forGood) {
                 refusal = e;
@@ -180,7 +180,7 @@ final class WorkerHandle {
     }
 
     private void died() {
-        over = true;
+        closed = true;
         client = null;
         observer.died(this, "worker process " + process.pid() + " died" + process.end());
     }
@@ -195,7 +195,7 @@ final class WorkerHandle {
         @Override
         public void onEvent(String name, JsonNode body) {
             loop.execute(() -> {
-                if (!over) {
+                if (!closed) {
                     observer.event(WorkerHandle.this, name, body);
                 }
             });
@@ -203,7 +203,7 @@ final class WorkerHandle {
 
         @Override
         public void onClosed(String why) {
-            if (!over) {
+            if (!closed) {
                 loop.execute(() -> disconnected(self[0]));
             }
         }

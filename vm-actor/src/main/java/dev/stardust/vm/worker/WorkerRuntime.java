@@ -63,14 +63,14 @@ public final class WorkerRuntime {
         Path data = workerDir.toAbsolutePath().normalize().getParent().getParent();
         try (DiskOpener disks = new DiskOpener(DataLayout.segments(data), DataLayout.sharedMemory(data));
                 ReadyCores cores = new ReadyCores(READY_DELAY_MS)) {
-            if (Files.isDirectory(SpareFolder.of(workerDir))) {
+            if (Files.isDirectory(SpareDirectory.of(workerDir))) {
                 warmUp();
             }
             MachineFactory kvm = new KvmMachineFactory(disks, cores);
             MachineFactory qemu = new QemuMachineFactory(
                     disks,
                     System.getProperty(CONFINED) != null,
-                    HostSystem.IS_LINUX ? WorkerRuntime::confineWith : child -> Orphans.note(workerDir, child));
+                    HostSystem.IS_LINUX ? WorkerRuntime::confineWith : child -> OrphanedQemus.note(workerDir, child));
             run(workerDir, extensions, (spec, listener, events) -> (spec.qemu() == null ? kvm : qemu)
                     .create(spec, listener, events));
         }

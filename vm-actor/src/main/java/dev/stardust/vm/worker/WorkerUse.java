@@ -57,7 +57,7 @@ public record WorkerUse(CreateMachine only, boolean qemu, boolean spare, boolean
     }
 
     /** Returns a fenced copy. */
-    WorkerUse behindFence() {
+    WorkerUse withFence() {
         return new WorkerUse(only, qemu, spare, true);
     }
 

@@ -37,7 +37,7 @@ public final class Workers implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Workers.class);
     private static final Duration END_TIMEOUT = Duration.ofSeconds(30);
     private static final long IDLE_END_MS = 2_000;
-    private static final Duration HANG_LOOK = Duration.ofSeconds(1);
+    private static final Duration HANG_CHECK_INTERVAL = Duration.ofSeconds(1);
 
     /** Delays pre-starting a worker, so that it does not compete with a guest that has just started. */
     private static final Duration SPARE_DELAY = Duration.ofMillis(1_500);
@@ -128,13 +128,13 @@ public final class Workers implements AutoCloseable {
             }
             WorkerUse use = permit == null
                     ? WorkerUse.of(spec, strict)
-                    : WorkerUse.of(spec, strict).behindFence();
-            WorkerSlot slot = strict ? slotOfItsOwn(use) : slotWithRoom(use);
+                    : WorkerUse.of(spec, strict).withFence();
+            WorkerSlot slot = strict ? dedicatedSlot(use) : sharedSlot(use);
             slot.creating++;
-            if (!strict && !hasRoom(slot)) {
-                keepSpare(use);
+            if (!strict && !hasCapacity(slot)) {
+                preStartWorker(use);
             } else if (use.takesSpare()) {
-                loop.later(SPARE_DELAY, () -> keepSpare(use));
+                loop.later(SPARE_DELAY, () -> preStartWorker(use));
             }
             // Arm first, then ask for the permit: an armed worker that is still alive proves that the lease has not
             // expired since.
@@ -227,7 +227,7 @@ public final class Workers implements AutoCloseable {
         loop.execute(() -> closing = true);
         return call(() -> CompletableFuture.allOf(List.copyOf(slots.values()).stream()
                 .filter(slot -> force || slot.load() == 0)
-                .map(slot -> end(slot, force))
+                .map(slot -> shutDownWorker(slot, force))
                 .toArray(CompletableFuture[]::new)));
     }
 
@@ -261,7 +261,7 @@ public final class Workers implements AutoCloseable {
     }
 
     private void killIfItHangs(WorkerSlot slot, CompletableFuture<Void> asked) {
-        loop.later(HANG_LOOK, () -> {
+        loop.later(HANG_CHECK_INTERVAL, () -> {
             if (!asked.isDone() && slot.mayHang) {
                 slot.ending = true;
                 slot.killed = true;
@@ -277,7 +277,7 @@ public final class Workers implements AutoCloseable {
             WorkerSlot slot = slots.get(machine.workerId());
             if (slot != null && machines.remove(machine.name(), machine)) {
                 slot.machines.remove(machine.name());
-                endIfIdle(slot);
+                shutDownIfIdle(slot);
             }
             return CompletableFuture.completedFuture(null);
         });
@@ -312,7 +312,7 @@ public final class Workers implements AutoCloseable {
                             + ": move it back, and stop the VMs before you move it again");
         });
         if (process.isEmpty()) {
-            bury(folder, "the worker process died", false);
+            cleanUpDeadWorker(folder, "the worker process died", false);
             return CompletableFuture.completedFuture(null);
         }
         WorkerSlot slot = add(folder, new WorkerChild(process.orElseThrow(), null));
@@ -320,7 +320,7 @@ public final class Workers implements AutoCloseable {
         try {
             // Register the VMs before the worker responds, so that none is started twice if it never does.
             for (MachineTable.Held held : MachineTable.left(folder)) {
-                know(slot, new MachineInfo(held.vm(), held.epoch(), "", Phase.RUNNING, ""));
+                register(slot, new MachineInfo(held.vm(), held.epoch(), "", Phase.RUNNING, ""));
             }
         } catch (IOException e) {
             log.warn("cannot read the list of VMs in the worker directory {}: {}", folder, e.getMessage());
@@ -332,7 +332,7 @@ public final class Workers implements AutoCloseable {
 
     private WorkerSlot add(Path folder, RunningWorker worker) {
         WorkerSlot slot = new WorkerSlot(folder.getFileName().toString());
-        slot.handle = new WorkerHandle(folder, settings, loop, new Watch(slot), worker);
+        slot.handle = new WorkerHandle(folder, settings, loop, new SlotObserver(slot), worker);
         slots.put(slot.handle.id(), slot);
         slot.handle.connect();
         return slot;
@@ -342,16 +342,16 @@ public final class Workers implements AutoCloseable {
      * Returns a dedicated worker, using a pre-started one if possible. One start from saved memory is often followed by
      * more.
      */
-    private WorkerSlot slotOfItsOwn(WorkerUse use) {
+    private WorkerSlot dedicatedSlot(WorkerUse use) {
         if (use.takesSpare()) {
             WorkerSlot spare = spareFor(use).orElse(null);
             if (spare != null) {
                 spare.spareFor = null;
-                if (!Files.exists(SpareFolder.of(spare.handle.folder()))
-                        || SpareFolder.give(spare.handle.folder(), use.only())) {
+                if (!Files.exists(SpareDirectory.of(spare.handle.folder()))
+                        || SpareDirectory.swapInto(spare.handle.folder(), use.only())) {
                     return spare;
                 }
-                WorkersLoop.unattended(end(spare, true));
+                WorkersLoop.logFailure(shutDownWorker(spare, true));
             }
         }
         return spawn(use);
@@ -367,22 +367,22 @@ public final class Workers implements AutoCloseable {
         if (!closing && spareFor(like).isEmpty()) {
             WorkerSlot slot = spawn(new WorkerUse(like.only(), like.qemu(), true));
             slot.spareFor = like;
-            loop.later(SPARE_LIFE, () -> endIfIdle(slot));
+            loop.later(SPARE_LIFE, () -> shutDownIfIdle(slot));
         }
     }
 
-    private WorkerSlot slotWithRoom(WorkerUse use) {
+    private WorkerSlot sharedSlot(WorkerUse use) {
         return slots.values().stream()
-                .filter(slot -> slot.qemu == use.qemu() && slot.fenced == use.fenced() && hasRoom(slot))
+                .filter(slot -> slot.qemu == use.qemu() && slot.fenced == use.fenced() && hasCapacity(slot))
                 .max(Comparator.comparingInt(WorkerSlot::load))
                 .orElseGet(() -> spawn(use));
     }
 
     /** Pre-starts the next worker, because a worker takes half a second to start and a VM only milliseconds. */
-    private void keepSpare(WorkerUse use) {
+    private void preStartWorker(WorkerUse use) {
         try {
             if (use.only() == null) {
-                slotWithRoom(use);
+                sharedSlot(use);
             } else {
                 spawnSpare(use);
             }
@@ -403,7 +403,7 @@ public final class Workers implements AutoCloseable {
         });
     }
 
-    private boolean hasRoom(WorkerSlot slot) {
+    private boolean hasCapacity(WorkerSlot slot) {
         return !slot.strict
                 && !slot.ending
                 && !slot.retired
@@ -436,13 +436,13 @@ public final class Workers implements AutoCloseable {
                 // The machine may have been created anyway, and would then be leaked.
                 destroyUnwanted(slot, made.vm(), made.epoch());
             }
-            endIfIdle(slot);
+            shutDownIfIdle(slot);
             throw cause;
         }
-        return know(slot, made);
+        return register(slot, made);
     }
 
-    private RemoteMachine know(WorkerSlot slot, MachineInfo info) {
+    private RemoteMachine register(WorkerSlot slot, MachineInfo info) {
         slot.machines.putIfAbsent(info.vm(), info);
         slot.unwanted.remove(info.vm());
         RemoteMachine machine = machines.computeIfAbsent(
@@ -452,7 +452,7 @@ public final class Workers implements AutoCloseable {
     }
 
     /** Shuts down an empty worker, unless it is the only shared worker of its kind with free capacity. */
-    private void endIfIdle(WorkerSlot slot) {
+    private void shutDownIfIdle(WorkerSlot slot) {
         if (slot.load() == 0
                 && !slot.ending
                 && slot.ready.isDone()
@@ -462,22 +462,22 @@ public final class Workers implements AutoCloseable {
                                 .anyMatch(other -> other != slot
                                         && other.qemu == slot.qemu
                                         && other.fenced == slot.fenced
-                                        && hasRoom(other)))) {
-            WorkersLoop.unattended(end(slot, false));
+                                        && hasCapacity(other)))) {
+            WorkersLoop.logFailure(shutDownWorker(slot, false));
         }
     }
 
     private void destroyUnwanted(WorkerSlot slot, String vm, long epoch) {
         slot.unwanted.add(vm);
-        WorkersLoop.unattended(slot.handle.request(Protocol.DESTROY, new Protocol.Vm(vm, epoch)));
+        WorkersLoop.logFailure(slot.handle.request(Protocol.DESTROY, new Protocol.Vm(vm, epoch)));
     }
 
-    private CompletableFuture<Void> end(WorkerSlot slot, boolean force) {
+    private CompletableFuture<Void> shutDownWorker(WorkerSlot slot, boolean force) {
         if (slot.ending) {
             return slot.gone;
         }
         slot.ending = true;
-        WorkersLoop.unattended(slot.handle
+        WorkersLoop.logFailure(slot.handle
                 .request(Protocol.SHUTDOWN, new Protocol.Shutdown(force))
                 .whenCompleteAsync((reply, failure) -> afterShutdown(slot, force, failure), loop));
         loop.later(END_TIMEOUT, () -> {
@@ -501,9 +501,9 @@ public final class Workers implements AutoCloseable {
     }
 
     /** Reports a dead worker's VMs as lost, unless it was killed deliberately, and removes its directory. */
-    private void bury(Path folder, String reason, boolean wanted) {
+    private void cleanUpDeadWorker(Path folder, String reason, boolean wanted) {
         try {
-            Orphans.kill(folder);
+            OrphanedQemus.kill(folder);
             for (MachineTable.Held held : wanted ? List.<MachineTable.Held>of() : MachineTable.left(folder)) {
                 machines.remove(held.vm());
                 listener.machineLost(new MachineInfo(held.vm(), held.epoch(), "", Phase.FAILED, reason));
@@ -515,10 +515,10 @@ public final class Workers implements AutoCloseable {
     }
 
     /** Handles the events of one worker. */
-    private final class Watch implements WorkerHandle.Observer {
+    private final class SlotObserver implements WorkerHandle.Observer {
         private final WorkerSlot slot;
 
-        Watch(WorkerSlot slot) {
+        SlotObserver(WorkerSlot slot) {
             this.slot = slot;
         }
 
@@ -532,7 +532,7 @@ public final class Workers implements AutoCloseable {
                     continue;
                 }
                 MachineInfo before = slot.machines.put(info.vm(), info);
-                know(slot, info);
+                register(slot, info);
                 if (slot.ready.isDone() && !info.equals(before)) {
                     listener.machineChanged(info);
                 }
@@ -546,7 +546,7 @@ public final class Workers implements AutoCloseable {
             slot.retired = slot.found && !build.equals(hello.build());
             slot.ready.complete(null);
             if (slot.retired || (slot.found && slot.strict)) {
-                endIfIdle(slot);
+                shutDownIfIdle(slot);
             }
         }
 
@@ -569,13 +569,13 @@ public final class Workers implements AutoCloseable {
 
         @Override
         public void died(WorkerHandle worker, String how) {
-            String reason = fence.death(worker.id(), how);
+            String reason = fence.deathReason(worker.id(), how);
             String logTail = WorkerProcess.logTail(worker.folder());
             slots.remove(worker.id());
             if (!slot.ending) {
                 log.warn("{}; the end of its log:\n{}", reason, logTail);
             }
-            bury(worker.folder(), reason, slot.killed);
+            cleanUpDeadWorker(worker.folder(), reason, slot.killed);
             machines.keySet().removeAll(slot.machines.keySet());
             slot.ready.completeExceptionally(new WorkerException(
                     WorkerException.Code.LOST, reason + " before it was ready; the end of its log: " + logTail));

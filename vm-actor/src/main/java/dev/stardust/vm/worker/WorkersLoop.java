@@ -24,12 +24,12 @@ final class WorkersLoop extends ScheduledThreadPoolExecutor {
 
     /** Runs a step after a delay, unless the loop has been shut down. */
     void later(Duration delay, Runnable step) {
-        unattended(CompletableFuture.runAsync(
+        logFailure(CompletableFuture.runAsync(
                 step, CompletableFuture.delayedExecutor(delay.toMillis(), TimeUnit.MILLISECONDS, this)));
     }
 
     /** Logs the failure of a stage that has no other consumer. */
-    static void unattended(CompletableFuture<?> stage) {
+    static void logFailure(CompletableFuture<?> stage) {
         var unused = stage.exceptionally(failure -> {
             log.warn("{}", failure.toString());
             return null;

@@ -49,12 +49,13 @@ final class StartSourceTest {
     @Test
     void restoresSameVmOrCloneOnlyFromSavedMemory() {
         assertEquals(
-                new Restore(SAVED, Origin.SAME_VM, "s"), StartSource.of(SNAPSHOT.goingOn("s", "vm", List.of(), true)));
+                new Restore(SAVED, Origin.SAME_VM, "s"),
+                StartSource.of(SNAPSHOT.restoredAs("s", "vm", List.of(), true)));
         assertEquals(
                 new Restore(SAVED, Origin.OTHER_VM, "s"),
-                StartSource.of(SNAPSHOT.goingOn("s", "clone", List.of(), false)));
+                StartSource.of(SNAPSHOT.restoredAs("s", "clone", List.of(), false)));
         ResolvedSpec disksOnly = VM.saved(List.of(), List.of(), null, "bb");
-        assertEquals(VM, disksOnly.goingOn("s", "vm", List.of(), true));
+        assertEquals(VM, disksOnly.restoredAs("s", "vm", List.of(), true));
     }
 
     @Test

@@ -215,7 +215,7 @@ class KernelPartsTest {
         Path outer = Files.createTempDirectory("modules-");
         Path root = Files.createDirectory(outer.resolve("root"));
         try {
-            new ModulesFolder(root).add(name, new ByteArrayInputStream(bytes("x")));
+            new ModuleCollector(root).add(name, new ByteArrayInputStream(bytes("x")));
             try (var all = Files.walk(outer)) {
                 assertTrue(
                         all.filter(Files::isRegularFile)

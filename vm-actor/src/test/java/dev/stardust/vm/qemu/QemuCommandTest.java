@@ -39,7 +39,7 @@ class QemuCommandTest {
             (disk, method, arguments) -> null);
 
     private static List<String> words(QemuSpec spec) {
-        return QemuCommand.of(spec, Accelerator.TCG, MachineTypes.USUAL, "/proc/1/fd/7", false);
+        return QemuCommand.of(spec, Accelerator.TCG, MachineTypes.PREFERRED, "/proc/1/fd/7", false);
     }
 
     /** All values of an option, in order. */
@@ -75,7 +75,7 @@ class QemuCommandTest {
         assertEquals(
                 List.of("memory-backend-file,id=ram,size=64M,mem-path=/proc/1/fd/7,share=on"),
                 of(words(spec(PLAIN)), "-object"));
-        List<String> clone = QemuCommand.of(spec(PLAIN), Accelerator.TCG, MachineTypes.USUAL, "/bases/x.mem", true);
+        List<String> clone = QemuCommand.of(spec(PLAIN), Accelerator.TCG, MachineTypes.PREFERRED, "/bases/x.mem", true);
         assertEquals(
                 List.of("memory-backend-file,id=ram,size=64M,mem-path=/bases/x.mem,share=on"), of(clone, "-object"));
         assertEquals(List.of("defer"), of(clone, "-incoming"));
@@ -91,12 +91,13 @@ class QemuCommandTest {
 
     @Test
     void aCommaInAPathIsWrittenTwiceAndALineBreakRefused() {
-        List<String> words = QemuCommand.of(spec(PLAIN), Accelerator.TCG, MachineTypes.USUAL, "/a,share=off", false);
+        List<String> words =
+                QemuCommand.of(spec(PLAIN), Accelerator.TCG, MachineTypes.PREFERRED, "/a,share=off", false);
         assertEquals(
                 List.of("memory-backend-file,id=ram,size=64M,mem-path=/a,,share=off,share=on"), of(words, "-object"));
         assertThrows(
                 MachineException.class,
-                () -> QemuCommand.of(spec(PLAIN), Accelerator.TCG, MachineTypes.USUAL, "/a\nb", false));
+                () -> QemuCommand.of(spec(PLAIN), Accelerator.TCG, MachineTypes.PREFERRED, "/a\nb", false));
     }
 
     @Test
@@ -104,11 +105,11 @@ class QemuCommandTest {
         assertEquals(List.of("Nehalem-v1"), of(words(spec(PLAIN)), "-cpu"));
         assertEquals(
                 List.of("host,migratable=on"),
-                of(QemuCommand.of(spec(PLAIN), Accelerator.KVM, MachineTypes.USUAL, "/m", false), "-cpu"));
+                of(QemuCommand.of(spec(PLAIN), Accelerator.KVM, MachineTypes.PREFERRED, "/m", false), "-cpu"));
         QemuSpec second = spec(PLAIN.withCpus(4, CpuTemplate.X86_64_V2));
         assertEquals(
                 List.of("Nehalem-v1"),
-                of(QemuCommand.of(second, Accelerator.KVM, MachineTypes.USUAL, "/m", false), "-cpu"));
+                of(QemuCommand.of(second, Accelerator.KVM, MachineTypes.PREFERRED, "/m", false), "-cpu"));
         List<String> third = words(spec(PLAIN.withCpus(4, CpuTemplate.X86_64_V3)));
         assertTrue(any(third, "-cpu", "Haswell-noTSX,"), third::toString);
         assertEquals(List.of("4"), of(third, "-smp"));
@@ -186,7 +187,7 @@ class QemuCommandTest {
         assertTrue(assertThrows(IOException.class, () -> MachineTypes.choose("pc-q35-6.1  PC\n"))
                 .getMessage()
                 .contains("older than 6.2"));
-        assertEquals(MachineTypes.USUAL, MachineTypes.here(), "Debian 12");
+        assertEquals(MachineTypes.PREFERRED, MachineTypes.here(), "Debian 12");
         byte[] stream = "QEVM\0\0\0\3\7\0\0\0\12pc-q35-7.2and devices".getBytes(StandardCharsets.ISO_8859_1);
         MachineTypes.requireSame(stream, "pc-q35-7.2");
         String words = assertThrows(MachineException.class, () -> MachineTypes.requireSame(stream, "pc-q35-6.2"))

@@ -185,8 +185,8 @@ class ConfinedWorkerTest {
         for (int look = 0; spares.isEmpty() && look < 20 * LIMIT_S; look++) {
             Thread.sleep(50);
             spares = Stream.of(data.resolve("workers").toFile().list())
-                    .filter(id ->
-                            Files.exists(SpareFolder.of(data.resolve("workers").resolve(id))))
+                    .filter(id -> Files.exists(
+                            SpareDirectory.of(data.resolve("workers").resolve(id))))
                     .toList();
         }
         RemoteMachine machine = fromBase("a");

@@ -96,7 +96,7 @@ public final class StoreCommand implements Callable<Integer> {
                 new CoreSpeeds(images.get(1)).addTo(report);
             }
             if (parts.contains("cuts")) {
-                new CutsPart(images).addTo(report);
+                new ChunkSizePart(images).addTo(report);
             }
             if (parts.contains("scrub")) {
                 new ScrubPart(folder.resolve("scrub"), images).addTo(report);

@@ -119,7 +119,7 @@ final class MemoryPart {
                         .redirectOutput(log.toFile())
                         .redirectError(ProcessBuilder.Redirect.DISCARD)
                         .start();
-                teardown.add(() -> External.end(process));
+                teardown.add(() -> External.kill(process));
                 processes.add(process);
                 logs.add(log);
             }

@@ -78,7 +78,7 @@ final class AgentCase implements LinuxCase {
         first.resume();
         try (GuestAgent agent = connect(lab, first, threads)) {
             lab.note("ready after " + sinceMs(start) + " ms");
-            AgentWork work = new AgentWork(agent, lab.folder(), threads);
+            AgentCheck work = new AgentCheck(agent, lab.folder(), threads);
             work.commands();
             work.workload();
             work.copies();
@@ -100,7 +100,7 @@ final class AgentCase implements LinuxCase {
         long start = System.nanoTime();
         try (GuestAgent agent = connect(lab, second, threads)) {
             lab.note("restored, agent responds after " + sinceMs(start) + " ms");
-            new AgentWork(agent, lab.folder(), threads).afterRestore();
+            new AgentCheck(agent, lab.folder(), threads).afterRestore();
             LabGuest.await(second.machine().pressPowerButton());
             end(second);
         }

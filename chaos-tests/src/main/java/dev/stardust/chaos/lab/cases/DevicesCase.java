@@ -17,25 +17,25 @@ final class DevicesCase implements LinuxCase {
     @Override
     public String guestCommands() {
         return "load virtio_mmio\n"
-                + DisksWork.COMMANDS
-                + RngWork.COMMANDS
-                + CdWork.COMMANDS
-                + VsockWork.COMMANDS
-                + FolderWork.COMMANDS
-                + BalloonWork.COMMANDS;
+                + DisksCheck.COMMANDS
+                + RngCheck.COMMANDS
+                + CdCheck.COMMANDS
+                + VsockCheck.COMMANDS
+                + FolderCheck.COMMANDS
+                + BalloonCheck.COMMANDS;
     }
 
     @Override
     public void run(LabContext lab) throws IOException {
-        DisksWork disks = new DisksWork();
-        try (VsockWork vsock = new VsockWork(lab);
-                FolderWork folder = new FolderWork(lab)) {
-            List<DeviceWork> works = List.of(new RngWork(), new CdWork(), vsock, folder, new BalloonWork(lab));
-            List<DevicePart> parts = works.stream().map(DeviceWork::part).toList();
+        DisksCheck disks = new DisksCheck();
+        try (VsockCheck vsock = new VsockCheck(lab);
+                FolderCheck folder = new FolderCheck(lab)) {
+            List<DeviceCheck> works = List.of(new RngCheck(), new CdCheck(), vsock, folder, new BalloonCheck(lab));
+            List<DevicePart> parts = works.stream().map(DeviceCheck::part).toList();
             LabGuest guest =
-                    lab.start(LinuxGuest.spec(lab, "linux").withDisks(DisksWork.specs()), parts, disks.disks());
+                    lab.start(LinuxGuest.spec(lab, "linux").withDisks(DisksCheck.specs()), parts, disks.disks());
             disks.check(guest);
-            for (DeviceWork work : works) {
+            for (DeviceCheck work : works) {
                 work.check(guest);
             }
             String end = guest.awaitEnd().reason();

@@ -24,7 +24,7 @@ enum GuestEnd {
             Phase.ENDED,
             "guest powered off") {
         @Override
-        void bringAbout(LabGuest guest) {
+        void trigger(LabGuest guest) {
             LabContext.check(guest.awaitLine("button: ").contains("Power Button"), "Linux found no power button");
             LabGuest.await(guest.machine().pressPowerButton());
             guest.awaitLine("pressed");
@@ -49,11 +49,11 @@ enum GuestEnd {
     }
 
     /** The host's part in causing the stop. */
-    void bringAbout(LabGuest guest) {}
+    void trigger(LabGuest guest) {}
 
     /** Causes the stop, waits for it and checks the reported reason. */
     void await(LabGuest guest) {
-        bringAbout(guest);
+        trigger(guest);
         MachineStatus end = guest.awaitOver();
         LabContext.check(
                 end.phase() == phase && end.reason().equals(reason), "the VM stopped for an unexpected reason: " + end);

@@ -43,7 +43,7 @@ final class NetworksCase implements LinuxCase {
 
     @Override
     public String guestCommands() {
-        return Neighbour.COMMANDS
+        return NetworkPeer.COMMANDS
                 + """
                 load virtio_mmio
                 load virtio_net
@@ -76,8 +76,8 @@ final class NetworksCase implements LinuxCase {
         HostNetwork host = GuestNetwork.of(lab, name());
         try (Network outside = Network.create("labout", SUBNET_OUTSIDE);
                 Network bridge = Network.create("labbr", SUBNET_OF_BRIDGE)) {
-            Neighbour stranger = new Neighbour("nat", outside.add("x"));
-            Neighbour neighbour = new Neighbour("bridged", bridge.add("x"));
+            NetworkPeer stranger = new NetworkPeer("nat", outside.add("x"));
+            NetworkPeer neighbour = new NetworkPeer("bridged", bridge.add("x"));
             try {
                 GuestNic nat = host.attach(VM, 0, nat(), null);
                 GuestNic bridged = host.attach(
@@ -103,10 +103,11 @@ final class NetworksCase implements LinuxCase {
     }
 
     private static NicSpec nat() {
-        return new NicSpec(null, null, NicSpec.DEFAULT_MTU, List.of(new PortForward(FORWARDED, Neighbour.GUEST_PORT)));
+        return new NicSpec(
+                null, null, NicSpec.DEFAULT_MTU, List.of(new PortForward(FORWARDED, NetworkPeer.GUEST_PORT)));
     }
 
-    private static void behindNat(LabGuest guest, GuestNic nic, Neighbour stranger) throws Exception {
+    private static void behindNat(LabGuest guest, GuestNic nic, NetworkPeer stranger) throws Exception {
         LabContext.check(
                 guest.awaitLine("dhcp: ").equals("dhcp: " + nic.address() + " via " + nic.gateway()),
                 "the guest's DHCP lease does not match " + nic);
@@ -114,11 +115,11 @@ final class NetworksCase implements LinuxCase {
         stranger.exchange(guest, HOST_OUTSIDE, HOST_OUTSIDE, FORWARDED);
     }
 
-    private static void onBridge(LabGuest guest, Neighbour neighbour) throws Exception {
+    private static void onBridge(LabGuest guest, NetworkPeer neighbour) throws Exception {
         LabContext.check(
                 guest.awaitLine("bridged address: ").equals("bridged address: " + MAC_ON_BRIDGE),
                 "the guest's MAC address differs from the configured one");
         guest.awaitLine("bridged pinged the host");
-        neighbour.exchange(guest, GUEST_ON_BRIDGE, GUEST_ON_BRIDGE, Neighbour.GUEST_PORT);
+        neighbour.exchange(guest, GUEST_ON_BRIDGE, GUEST_ON_BRIDGE, NetworkPeer.GUEST_PORT);
     }
 }

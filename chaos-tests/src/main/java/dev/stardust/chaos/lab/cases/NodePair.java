@@ -78,7 +78,7 @@ final class NodePair implements AutoCloseable {
 
     /** Imports an image, on both nodes. */
     void importImage(String name, Path file) throws IOException, InterruptedException {
-        patiently("import", () -> one.ask(Images.IMPORT, new Images.Import(name, file.toString(), null)));
+        withRetries("import", () -> one.ask(Images.IMPORT, new Images.Import(name, file.toString(), null)));
     }
 
     void run(JsonNode vm) throws IOException, InterruptedException {
@@ -87,14 +87,14 @@ final class NodePair implements AutoCloseable {
 
     /** Migrates a VM and returns the statistics. A cancelled attempt leaves the VM on its source, so it is retried. */
     Vms.Migration migrate(String vm, String to) throws IOException, InterruptedException {
-        return patiently("move", () -> one.ask(Vms.MIGRATE, new Vms.Migrate(to), "vm", vm));
+        return withRetries("move", () -> one.ask(Vms.MIGRATE, new Vms.Migrate(to), "vm", vm));
     }
 
     /**
      * Retries a request. The first request between the nodes loads so many classes that it may time out in the lab
      * machine.
      */
-    private static <T> T patiently(String what, Supplier<CompletionStage<T>> request)
+    private static <T> T withRetries(String what, Supplier<CompletionStage<T>> request)
             throws IOException, InterruptedException {
         for (int attempt = 1; ; attempt++) {
             try {

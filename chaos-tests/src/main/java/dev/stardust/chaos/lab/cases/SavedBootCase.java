@@ -24,7 +24,7 @@ final class SavedBootCase implements LinuxCase {
     private static final int LOOK_MS = 500;
 
     /** Prints the VM's identity. The timestamp of init's start identifies the boot. */
-    private static final String TELL =
+    private static final String PRINT_IDENTITY =
             """
             /bin/busybox --install -s /bin
             while :; do
@@ -61,14 +61,14 @@ final class SavedBootCase implements LinuxCase {
             NodePair.await(node.ask(Nodes.INIT, null));
             importImage(lab, node);
             NodePair.await(node.ask(Vms.RUN, vm("first")));
-            String[] first = told(lab, "first");
+            String[] first = awaitIdentity(lab, "first");
             while (node.catalog().now().all(Kind.BOOTS).isEmpty()) {
                 Thread.sleep(LOOK_MS); // The case's timeout ends this loop.
             }
             NodePair.await(node.ask(Vms.RUN, vm("second")));
-            String[] second = told(lab, "second");
+            String[] second = awaitIdentity(lab, "second");
             NodePair.await(node.ask(Snapshots.CLONE, new Snapshots.Clone("second", List.of("third"), null)));
-            List<String[]> all = List.of(first, second, told(lab, "third"));
+            List<String[]> all = List.of(first, second, awaitIdentity(lab, "third"));
             String said = Arrays.deepToString(all.toArray());
             for (int word = 2; word < first.length; word++) {
                 int at = word;
@@ -114,11 +114,11 @@ final class SavedBootCase implements LinuxCase {
     private static ObjectNode vm(String name) {
         ObjectNode vm = JsonNodeFactory.instance.objectNode().put("name", name).put("image", "root");
         vm.putArray("networks").addObject().put("type", "nat");
-        vm.putArray("command").add("/bin/busybox").add("sh").add("-c").add(TELL);
+        vm.putArray("command").add("/bin/busybox").add("sh").add("-c").add(PRINT_IDENTITY);
         return vm;
     }
 
-    private static String[] told(LabContext lab, String vm) throws IOException, InterruptedException {
+    private static String[] awaitIdentity(LabContext lab, String vm) throws IOException, InterruptedException {
         return lab.follow(lab.folder()
                         .resolve(NodePair.ONE)
                         .resolve("vms")

@@ -1,9 +1,0 @@
-package dev.stardust.chaos.fault;
-
-/** Selects which of a host's processes a test kills. */
-public enum Extent {
-    /** Only the node process. Its workers and their guests keep running. */
-    NODE,
-    /** The node process and all its workers. */
-    HOST
-}

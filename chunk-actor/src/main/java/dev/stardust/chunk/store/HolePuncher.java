@@ -1,0 +1,94 @@
+package dev.stardust.chunk.store;
+
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.util.BitSet;
+import java.util.List;
+import java.util.stream.IntStream;
+
+/**
+ * The in-place sweep phase of garbage collection: frees unmarked chunks by punching holes in their segments. No chunk
+ * moves, so the workers' extent maps stay valid. A crash may leave garbage behind, but loses no live chunk.
+ */
+final class HolePuncher {
+    private final ChunkStore store;
+    private final ChunkIndex index;
+    private final SegmentLedger ledger;
+    private long liveBytes;
+    private long freedBytes;
+    private int removedSegments;
+
+    HolePuncher(ChunkStore store, ChunkIndex index, SegmentLedger ledger) {
+        this.store = store;
+        this.index = index;
+        this.ledger = ledger;
+    }
+
+    SweepReport punch() throws IOException {
+        List<Integer> numbers = store.segmentNumbers();
+        for (int number : numbers) {
+            if (Thread.interrupted()) {
+                throw new InterruptedIOException(
+                        "garbage collection was interrupted; the space freed so far stays free");
+            }
+            if (!ledger.isActive(number) || rollIfGarbage(number)) {
+                punch(number);
+            }
+        }
+        return new SweepReport(liveBytes, freedBytes, freedBytes, removedSegments, 0);
+    }
+
+    /**
+     * Rolls over the active segment if it contains garbage, and returns whether it did. On a full disk, truncates its
+     * trailing garbage instead.
+     */
+    private boolean rollIfGarbage(int number) throws IOException {
+        SegmentIndex records = store.records(number);
+        if (IntStream.range(0, records.count())
+                .allMatch(i -> index.isTouched(records.fingerprint(i), ChunkIndex.place(number, records.offset(i))))) {
+            liveBytes += records.storedBytes();
+            return false;
+        }
+        try {
+            store.roll();
+            return true;
+        } catch (DiskFullException e) {
+            freedBytes += store.truncateGarbageTail();
+            return false;
+        }
+    }
+
+    private void punch(int number) throws IOException {
+        SegmentIndex records = store.records(number);
+        NativeFile file = ledger.segments().file(number).file();
+        BitSet dead = new BitSet();
+        long rawBytes = 0;
+        long storedBytes = 0;
+        for (int i = 0; i < records.count(); i++) {
+            if (index.removeUntouched(records.fingerprint(i), ChunkIndex.place(number, records.offset(i)))) {
+                dead.set(i);
+                SegmentFormat.Header head = RecordReader.local().header(file, records.offset(i));
+                rawBytes += head == null ? 0 : head.rawLength();
+                storedBytes += head == null ? 0 : head.storedLength();
+            }
+        }
+        liveBytes += records.storedBytes() - storedBytes;
+        freedBytes += storedBytes;
+        if (dead.cardinality() == records.count()) {
+            store.removeSegment(number, records);
+            removedSegments++;
+        } else if (!dead.isEmpty()) {
+            // Erase the headers first: after a crash, a header in front of a hole would claim a chunk that no longer
+            // exists.
+            for (int i = dead.nextSetBit(0); i >= 0; i = dead.nextSetBit(i + 1)) {
+                file.punchHole(records.offset(i), SegmentFormat.RECORD_HEADER_BYTES);
+            }
+            file.sync();
+            for (int i = dead.nextSetBit(0); i >= 0; i = dead.nextSetBit(dead.nextClearBit(i))) {
+                int last = dead.nextClearBit(i) - 1;
+                file.punchHole(records.offset(i), records.offset(last) + records.recordBytes(last) - records.offset(i));
+            }
+            ledger.recordsPunched(number, records.without(dead, rawBytes, storedBytes), rawBytes, storedBytes);
+        }
+    }
+}

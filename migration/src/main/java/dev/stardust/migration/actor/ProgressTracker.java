@@ -1,0 +1,119 @@
+package dev.stardust.migration.actor;
+
+import dev.stardust.migration.core.Convergence;
+import dev.stardust.migration.core.Effect;
+import dev.stardust.migration.core.MigrationPhase;
+import dev.stardust.migration.core.RoundSoFar;
+import dev.stardust.migration.core.RoundStats;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Records the progress of this host's recent outgoing migrations, for clients to query. */
+final class ProgressTracker {
+    private static final int MAX_ATTEMPTS = 200;
+
+    private static final class AttemptProgress {
+        private final long startedNs = System.nanoTime();
+        private MigrationPhase phase = MigrationPhase.OPENING;
+        private String detail = "";
+        private String outcome = "";
+        private final List<RoundStats> rounds = new ArrayList<>();
+        private boolean last;
+        private RoundSoFar going = RoundSoFar.NONE;
+        private long estimateMs;
+        private int slowedPercent;
+        private long pausedNs;
+        private long runsNs;
+        private long endedNs;
+    }
+
+    private final Map<String, AttemptProgress> pages = new LinkedHashMap<>() {
+        @Override
+        protected boolean removeEldestEntry(Map.Entry<String, AttemptProgress> eldest) {
+            return size() > MAX_ATTEMPTS;
+        }
+    };
+
+    void open(String attempt) {
+        pages.put(attempt, new AttemptProgress());
+    }
+
+    void phase(String attempt, Effect.Report report) {
+        AttemptProgress page = pages.get(attempt);
+        if (page != null) {
+            page.phase = report.phase();
+            page.detail = report.detail();
+        }
+    }
+
+    void round(String attempt, RoundStats stats, boolean last) {
+        AttemptProgress page = pages.get(attempt);
+        if (page != null) {
+            page.rounds.add(stats);
+            page.last = last;
+        }
+    }
+
+    void roundProgress(String attempt, RoundSoFar round) {
+        AttemptProgress page = pages.get(attempt);
+        if (page != null) {
+            page.going = round;
+        }
+    }
+
+    void decided(String attempt, Convergence.Decision decision) {
+        AttemptProgress page = pages.get(attempt);
+        if (page != null) {
+            page.estimateMs = decision.estimateMs();
+            page.slowedPercent = decision.slowing() == null
+                    ? page.slowedPercent
+                    : decision.slowing().percent();
+        }
+    }
+
+    void paused(String attempt) {
+        AttemptProgress page = pages.get(attempt);
+        if (page != null && page.pausedNs == 0) {
+            page.pausedNs = System.nanoTime();
+        }
+    }
+
+    void resumed(String attempt) {
+        AttemptProgress page = pages.get(attempt);
+        if (page != null && page.pausedNs != 0 && page.runsNs == 0) {
+            page.runsNs = System.nanoTime();
+        }
+    }
+
+    void ended(String attempt, Effect.Finished finished) {
+        AttemptProgress page = pages.get(attempt);
+        if (page != null) {
+            page.outcome = finished.outcome().name();
+            page.detail = finished.reason();
+            page.endedNs = System.nanoTime();
+        }
+    }
+
+    MigrationProgress read(String attempt) {
+        AttemptProgress page = pages.get(attempt);
+        if (page == null) {
+            return MigrationProgress.UNKNOWN;
+        }
+        long nowNs = System.nanoTime();
+        long endNs = page.runsNs != 0 ? page.runsNs : page.endedNs != 0 ? page.endedNs : nowNs;
+        return new MigrationProgress(
+                true,
+                page.phase.name(),
+                page.detail,
+                page.outcome,
+                page.rounds,
+                page.last,
+                (endNs - page.startedNs) / 1_000_000,
+                page.pausedNs == 0 ? 0 : (endNs - page.pausedNs) / 1_000,
+                page.estimateMs,
+                page.slowedPercent,
+                page.outcome.isEmpty() && page.going.round() > page.rounds.size() ? page.going : null);
+    }
+}

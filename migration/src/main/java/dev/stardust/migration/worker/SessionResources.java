@@ -1,0 +1,31 @@
+package dev.stardust.migration.worker;
+
+import java.util.ArrayDeque;
+import java.util.Deque;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Closes the resources of a migration session in reverse order, and continues after errors. Not thread-safe. */
+final class SessionResources implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(SessionResources.class);
+
+    private final Deque<AutoCloseable> open = new ArrayDeque<>();
+
+    <T extends AutoCloseable> T add(T resource) {
+        open.push(resource);
+        return resource;
+    }
+
+    @Override
+    public void close() {
+        while (!open.isEmpty()) {
+            try {
+                open.pop().close();
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            } catch (Exception e) {
+                LOG.warn("cannot release a resource of a migration: {}", e.toString());
+            }
+        }
+    }
+}

@@ -1,0 +1,292 @@
+package dev.stardust.ops.cli;
+
+import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.hypervisor.libc.OwnerOnly;
+import dev.stardust.ops.launch.TokenFile;
+import dev.stardust.ops.resource.Clusters;
+import dev.stardust.vm.layout.DataLayout;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintWriter;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** The {@code stardust cluster} subcommands for TLS, backup and disaster recovery. */
+final class ClusterAdminCommands {
+    private static final String LOST_TO_A_BACKUP =
+            "lost: images, snapshots and settings that are newer than the backup; the VMs on these" + " hosts are kept";
+
+    private ClusterAdminCommands() {}
+
+    @Command(
+            name = "token",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Print a token that lets nodes join the cluster.",
+                "Keep it secret: anyone who has the token can get the full access of a cluster member."
+            },
+            footer = "stardust cluster token --ttl 10m")
+    static final class Token extends ResultCommand<Clusters.Token> {
+        @Option(
+                names = "--ttl",
+                paramLabel = "TIME",
+                defaultValue = "1h",
+                description = "Set how long the token is valid, such as 90s, 10m or 24h (default: 1h).")
+        private String ttl;
+
+        @Override
+        Clusters.Token fetch(ApiClient client) {
+            return client.ask(Clusters.TOKEN, new Clusters.Lifetime(Units.seconds("--ttl", ttl)));
+        }
+
+        @Override
+        void show(PrintWriter out, Clusters.Token token) {
+            out.println(token.token());
+        }
+    }
+
+    @Command(
+            name = "secure",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Switch an unencrypted cluster to TLS.",
+                "The hosts are switched one by one while VMs keep running. This cannot be undone. If the"
+                        + " switch is interrupted, run the command again."
+            },
+            footer = "stardust cluster secure")
+    static final class Secure extends ResultCommand<Clusters.Secured> {
+        @Spec
+        private CommandSpec command;
+
+        @Override
+        Clusters.Secured fetch(ApiClient client) {
+            return ApiClient.read(
+                    Jobs.await(
+                            client,
+                            client.tree(Clusters.SECURE, null, ""),
+                            "",
+                            new JobMessagePrinter(command.commandLine().getErr())),
+                    Clusters.Secured.class);
+        }
+
+        @Override
+        void show(PrintWriter out, Clusters.Secured done) {
+            out.println("hosts using TLS: " + String.join(", ", done.hosts()));
+            done.waiting()
+                    .forEach(host -> out.println(
+                            host + " did not respond: start its node, then run 'stardust cluster secure' again"));
+        }
+    }
+
+    @Command(
+            name = "backup",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Back up the cluster state to a file.",
+                "The backup records the names and locations of everything in the cluster. It does not"
+                        + " contain disk or memory data (chunks)."
+            },
+            footer = "stardust cluster backup cluster.backup")
+    static final class Backup implements Callable<Integer> {
+        @Mixin
+        private NodeOptions node;
+
+        @Parameters(
+                paramLabel = "FILE",
+                description = "Backup file to write. An existing file is replaced only if it is empty or a backup.")
+        private Path file;
+
+        @Override
+        public Integer call() throws IOException {
+            if (file.toString().equals("-") || (Files.isRegularFile(file) && Files.size(file) > 0 && !isBackup(file))) {
+                throw new CliException(
+                        CliException.USAGE,
+                        "cannot write the backup to " + file
+                                + ": only a new file or an earlier backup can be written. Choose another file name");
+            }
+            Clusters.Backup backup = node.client().ask(Clusters.BACKUP, null);
+            write(file, backup);
+            CliContext.current()
+                    .out()
+                    .println(file + ": revision " + backup.revision() + " of cluster " + backup.cluster());
+            return 0;
+        }
+
+        /** Recognizes a backup by its first bytes. */
+        static boolean isBackup(Path file) throws IOException {
+            byte[] kind = Clusters.Backup.KIND.getBytes(StandardCharsets.US_ASCII);
+            try (InputStream in = Files.newInputStream(file)) {
+                return Arrays.equals(kind, in.readNBytes(kind.length));
+            }
+        }
+
+        /**
+         * Writes the backup so that only its owner can ever read it, because it contains the VMs' environment
+         * variables.
+         */
+        static void write(Path file, Clusters.Backup backup) throws IOException {
+            Path whole = file.toAbsolutePath();
+            if (Files.isDirectory(whole) || !Files.isDirectory(whole.getParent())) {
+                throw new CliException(
+                        CliException.USAGE,
+                        "cannot write the backup to " + file
+                                + ": it is a directory, or its parent directory does not exist");
+            }
+            Path folder = Files.createTempDirectory(whole.getParent(), ".backup-", OwnerOnly.folder());
+            Path made = folder.resolve("backup");
+            // On a signal they are deleted in reverse order.
+            List.of(folder, made, folder.resolve("backup.new"))
+                    .forEach(path -> path.toFile().deleteOnExit());
+            try {
+                SealedJson.write(made, Clusters.Backup.KIND, Clusters.Backup.VERSION, backup);
+                TokenFile.replace(whole, Files.readString(made));
+            } finally {
+                Files.deleteIfExists(made);
+                Files.delete(folder);
+            }
+        }
+    }
+
+    /** Base class for commands that rebuild the cluster state. It prints the plan and asks for confirmation first. */
+    abstract static class RebuildCommand implements Callable<Integer> {
+        @Mixin
+        private NodeOptions node;
+
+        @Option(
+                names = {"-y", "--yes"},
+                description = "Do not ask for confirmation.")
+        private boolean yes;
+
+        @Option(names = "--dry-run", description = "Show what would be done, and change nothing.")
+        boolean dryRun;
+
+        int rebuild(Clusters.Backup backup) throws IOException {
+            ApiClient client = node.client();
+            Clusters.Recovery plan = Jobs.result(client, Clusters.RECOVER, new Clusters.Recover(false, backup), "");
+            CliContext.current()
+                    .out()
+                    .println("the cluster state will be rebuilt from " + (backup == null ? "the copy on " : "")
+                            + plan.from() + ", for the hosts " + String.join(", ", plan.hosts()));
+            CliContext.current()
+                    .out()
+                    .println(
+                            backup == null
+                                    ? "lost: any recent changes that reached only the unreachable hosts"
+                                    : LOST_TO_A_BACKUP);
+            if (!plan.away().isEmpty()) {
+                CliContext.current()
+                        .out()
+                        .println("will be marked dead: " + String.join(", ", plan.away())
+                                + "; MAKE SURE THAT THESE HOSTS ARE POWERED OFF, or VMs may run twice");
+            }
+            plan.vms().forEach(vm -> CliContext.current().out().println("on a dead host: VM " + vm));
+            plan.volumes().forEach(volume -> CliContext.current().out().println("on a dead host: volume " + volume));
+            if (dryRun) {
+                return 0;
+            }
+            if (!yes && !Confirmation.isGiven("Continue?")) {
+                throw new CliException(
+                        CliException.REFUSED, "cancelled, nothing was changed: pass --yes to skip the confirmation");
+            }
+            Clusters.Recovery made = Jobs.result(client, Clusters.RECOVER, new Clusters.Recover(true, backup), "");
+            CliContext.current()
+                    .out()
+                    .println("the cluster is available again"
+                            + (made.away().isEmpty()
+                                    ? ""
+                                    : "; remove hosts that will not return with 'stardust node rm HOST'"));
+            return 0;
+        }
+    }
+
+    @Command(
+            name = "recover",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Rebuild the cluster after losing a majority of its voters.",
+                "The remaining hosts form a working cluster again. Make sure that the missing hosts are"
+                        + " powered off, or VMs may run twice."
+            },
+            footer = "stardust cluster recover --dry-run")
+    static final class Recover extends RebuildCommand {
+        @Override
+        public Integer call() throws IOException {
+            return rebuild(null);
+        }
+    }
+
+    @Command(
+            name = "restore",
+            mixinStandardHelpOptions = true,
+            description = {"Replace the cluster state with a backup.", "Running VMs keep running."},
+            footer = "stardust cluster restore cluster.backup")
+    static final class Restore extends RebuildCommand {
+        @Parameters(paramLabel = "FILE", description = "Backup file from 'stardust cluster backup'.")
+        private Path file;
+
+        @Option(
+                names = "--data",
+                paramLabel = "DIR",
+                description = "Restore offline, for a node that cannot start because its cluster state is damaged: put"
+                        + " the backup into this data directory, and the node restores it at its next start.")
+        private Path data;
+
+        @Override
+        public Integer call() throws IOException {
+            if (!Files.isRegularFile(file)) {
+                throw new CliException(CliException.NOT_FOUND, "there is no file " + file + ": check the path");
+            }
+            if (!Backup.isBackup(file)) {
+                throw new CliException(
+                        CliException.REFUSED, file + " is not a backup written by 'stardust cluster backup'");
+            }
+            Clusters.Backup backup =
+                    SealedJson.read(file, Clusters.Backup.KIND, Clusters.Backup.VERSION, Clusters.Backup.class);
+            if (data == null) {
+                return rebuild(backup);
+            }
+            if (!Files.exists(DataLayout.identity(data))) {
+                throw new CliException(
+                        CliException.NOT_FOUND, data + " is not the data directory of a node: check --data");
+            }
+            requireNoNode();
+            Path pending = data.resolve(Clusters.Backup.PENDING);
+            if (!dryRun) {
+                Backup.write(pending, backup);
+            }
+            CliContext.current()
+                    .out()
+                    .println("the node with data directory " + data + (dryRun ? " would restore" : " will restore")
+                            + " the backup of " + backup.made() + " for the whole cluster at its next start");
+            CliContext.current()
+                    .out()
+                    .println(LOST_TO_A_BACKUP + (dryRun ? "" : "\nto cancel the restore, delete " + pending));
+            return 0;
+        }
+
+        /** Fails if the node is running. It would otherwise restore the backup unexpectedly at some later restart. */
+        private void requireNoNode() throws IOException {
+            try (FileChannel lock =
+                    FileChannel.open(DataLayout.lock(data), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+                if (lock.tryLock() == null) {
+                    throw new CliException(
+                            CliException.CONFLICT,
+                            "the node with data directory " + data
+                                    + " is running: omit --data to restore the backup now");
+                }
+            }
+        }
+    }
+}

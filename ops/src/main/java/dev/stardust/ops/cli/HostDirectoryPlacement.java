@@ -1,0 +1,77 @@
+package dev.stardust.ops.cli;
+
+import dev.stardust.ops.resource.FileMark;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Uploads;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+
+/** Pins a VM that mounts a host directory to the machine on which the CLI runs. */
+final class HostDirectoryPlacement {
+    private static final int ATTEMPTS = 3;
+
+    private HostDirectoryPlacement() {}
+
+    /**
+     * If the VM mounts a host directory, sets its host to that of the connected node.
+     *
+     * @param vm the API request for the VM
+     * @throws CliException if the node is on another machine, or if another host was requested
+     */
+    static void choose(ApiClient client, Map<String, Object> vm) {
+        Object folder = ((List<?>) vm.getOrDefault("volumes", List.of()))
+                .stream()
+                        .map(volume -> ((Map<?, ?>) volume).get("folder"))
+                        .filter(found -> found != null)
+                        .findFirst()
+                        .orElse(null);
+        if (folder == null) {
+            return;
+        }
+        if (!isHere(client, Path.of(folder.toString()))) {
+            throw refused(
+                    folder,
+                    "the node at " + client.address()
+                            + " runs on another machine or may not read it. Run this command on the node's host");
+        }
+        String here = client.ask(Nodes.SELF, null).name();
+        Object wanted = vm.putIfAbsent("host", here);
+        if (wanted != null && !wanted.equals(here)) {
+            throw refused(folder, "--host places the VM on " + wanted + ". Omit --host");
+        }
+    }
+
+    private static CliException refused(Object folder, String why) {
+        return new CliException(
+                CliException.REFUSED,
+                "cannot share the directory " + folder + ": it is on this machine, but " + why
+                        + ", or use a volume ('-v NAME:/path') and 'stardust cp'");
+    }
+
+    /**
+     * Checks whether the node sees the same directory. Addresses cannot show that: a tunnel makes a remote node look
+     * local.
+     */
+    private static boolean isHere(ApiClient client, Path folder) {
+        try {
+            for (int look = 0; look < ATTEMPTS; look++) {
+                Uploads.State found = client.ask(
+                        Uploads.BEGIN, new Uploads.File("folder", folder.toString(), FileMark.of(folder), null, 0));
+                if (found.upload() == null) {
+                    return true;
+                }
+                client.ask(Uploads.REMOVE, null, found.upload()); // Retry: the directory may have just been modified.
+            }
+            return false;
+        } catch (NoSuchFileException e) {
+            throw new CliException(
+                    CliException.NOT_FOUND, "the directory " + folder + " does not exist: create it first");
+        } catch (IOException e) {
+            throw new CliException(
+                    CliException.NOT_FOUND, "cannot read the directory " + folder + ": " + e.getMessage());
+        }
+    }
+}

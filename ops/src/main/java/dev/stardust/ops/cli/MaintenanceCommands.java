@@ -1,0 +1,198 @@
+package dev.stardust.ops.cli;
+
+import dev.stardust.ops.resource.Upkeep;
+import java.io.PrintWriter;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * The commands for cluster maintenance: {@code explain}, {@code rebalance}, {@code prune}, {@code cluster set} and
+ * {@code node label}.
+ */
+final class MaintenanceCommands {
+    private MaintenanceCommands() {}
+
+    @Command(
+            name = "explain",
+            mixinStandardHelpOptions = true,
+            description = "Explain why a VM is on its host, or why it is waiting.",
+            footer = "stardust explain web")
+    static final class Explain extends ResultCommand<Upkeep.Explanation> {
+        @Parameters(paramLabel = "VM", description = "Name of the VM.")
+        private String vm;
+
+        @Override
+        Upkeep.Explanation fetch(ApiClient client) {
+            return client.ask(Upkeep.EXPLAIN, null, vm);
+        }
+
+        @Override
+        void show(PrintWriter out, Upkeep.Explanation why) {
+            TextTable table = new TextTable("state", Printable.of(why.state()))
+                    .row("on " + why.host(), why.where())
+                    .row("restart", why.restart())
+                    .row("if that dies", why.death())
+                    .row("balance", why.balance());
+            why.hosts().forEach(table::row);
+            table.print(out);
+        }
+    }
+
+    @Command(
+            name = "rebalance",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Migrate VMs to even out the load on the hosts.",
+                "Also moves VMs to hosts that satisfy their placement rules."
+            },
+            footer = "stardust rebalance --dry-run")
+    static final class Rebalance extends ResultCommand<Upkeep.Balance> {
+        @Option(names = "--dry-run", description = "Show the planned migrations and their reasons, and move nothing.")
+        private boolean dryRun;
+
+        @Option(
+                names = {"-f", "--force"},
+                description =
+                        "Also move VMs behind NAT that have published ports or open connections, which a migration"
+                                + " breaks.")
+        private boolean force;
+
+        @Override
+        Upkeep.Balance fetch(ApiClient client) {
+            if (dryRun) {
+                return client.askWith("force=" + force, Upkeep.BALANCE, null);
+            }
+            Upkeep.Balance made = Jobs.result(client, Upkeep.REBALANCE, null, "force=" + force);
+            List<String> failures = made.moves().stream()
+                    .map(Upkeep.Shift::failure)
+                    .filter(Objects::nonNull)
+                    .toList();
+            if (!failures.isEmpty()) {
+                throw new CliException(
+                        CliException.REFUSED,
+                        (made.moves().size() - failures.size()) + " of "
+                                + made.moves().size() + " VMs moved: " + String.join("; ", failures));
+            }
+            return made;
+        }
+
+        @Override
+        void show(PrintWriter out, Upkeep.Balance balance) {
+            TextTable table = new TextTable("NAME", "FROM", "TO", "OWN", "WHY");
+            balance.moves()
+                    .forEach(move ->
+                            table.row(move.name(), move.from(), move.to(), Units.bytes(move.bytes()), move.why()));
+            if (balance.moves().isEmpty()) {
+                out.println(balance.staying().isEmpty() ? "the cluster is balanced" : "no VM can be moved");
+            } else {
+                table.print(out);
+            }
+            balance.staying().forEach((vm, why) -> out.println(vm + " stays: " + why));
+        }
+    }
+
+    @Command(
+            name = "prune",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Free the disk space of removed data on all hosts.",
+                "Runs garbage collection now. It first waits for imports and snapshots in progress."
+            },
+            footer = "stardust prune")
+    static final class Prune extends ResultCommand<Upkeep.Freed> {
+        @Option(
+                names = "--boots",
+                description = "Also delete cached boots, which can keep the data of removed images. The next start of"
+                        + " each image is slower.")
+        private boolean boots;
+
+        @Override
+        Upkeep.Freed fetch(ApiClient client) {
+            return Jobs.result(client, Upkeep.PRUNE, null, "boots=" + boots);
+        }
+
+        @Override
+        void show(PrintWriter out, Upkeep.Freed freed) {
+            TextTable table = new TextTable("HOST", "FREED");
+            freed.bytes().forEach((host, bytes) -> table.row(host, Units.bytes(bytes)));
+            table.print(out);
+        }
+    }
+
+    @Command(
+            name = "set",
+            mixinStandardHelpOptions = true,
+            description = "Show the cluster settings, or change one.",
+            footer = {"stardust cluster set", "stardust cluster set rebalance off"})
+    static final class Settings extends ResultCommand<Upkeep.Setting[]> {
+        @Parameters(
+                index = "0",
+                paramLabel = "NAME",
+                arity = "0..1",
+                description =
+                        "Setting to change (default: show all). rebalance and collect turn automatic rebalancing and garbage collection"
+                                + " on or off. rebalance-after is how long a VM must run on a host before it is moved automatically, collect-after is the"
+                                + " interval between collections, and voter-after is how long a voter may be dead before it is replaced, all in seconds."
+                                + " cpu-baseline is the default CPU model of new VMs.")
+        private String name;
+
+        @Parameters(index = "1", paramLabel = "VALUE", arity = "0..1", description = "New value of the setting.")
+        private String value;
+
+        @Override
+        Upkeep.Setting[] fetch(ApiClient client) {
+            if (name != null && value == null) {
+                throw new CliException(
+                        CliException.USAGE,
+                        "the setting " + name + " needs a VALUE; run 'stardust cluster set' to show all settings");
+            }
+            return name == null
+                    ? client.ask(Upkeep.SETTINGS, null)
+                    : new Upkeep.Setting[] {client.ask(Upkeep.SET, new Upkeep.Value(value), name)};
+        }
+
+        @Override
+        void show(PrintWriter out, Upkeep.Setting[] all) {
+            TextTable table = new TextTable("NAME", "VALUE");
+            Stream.of(all).forEach(setting -> table.row(setting.name(), setting.value()));
+            table.print(out);
+            Stream.of(all)
+                    .map(Upkeep.Setting::warning)
+                    .filter(Objects::nonNull)
+                    .forEach(warning -> out.println("warning: " + warning));
+        }
+    }
+
+    @Command(
+            name = "label",
+            mixinStandardHelpOptions = true,
+            description = "Show or change the labels of a host.",
+            footer = "stardust node label node-2 disk=ssd")
+    static final class Label extends ResultCommand<Upkeep.Labels> {
+        @Parameters(index = "0", paramLabel = "HOST", description = "Name of the host.")
+        private String host;
+
+        @Parameters(
+                index = "1..*",
+                paramLabel = "NAME=TEXT",
+                arity = "0..*",
+                description = "Labels to set. NAME= with no text removes a label.")
+        private Map<String, String> labels = new TreeMap<>();
+
+        @Override
+        Upkeep.Labels fetch(ApiClient client) {
+            return client.ask(Upkeep.LABEL, new Upkeep.Labels(labels), host);
+        }
+
+        @Override
+        void show(PrintWriter out, Upkeep.Labels all) {
+            all.labels().forEach((name, text) -> out.println(name + "=" + text));
+        }
+    }
+}

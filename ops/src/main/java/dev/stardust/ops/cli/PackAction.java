@@ -1,0 +1,100 @@
+package dev.stardust.ops.cli;
+
+import dev.stardust.ops.resource.Bundles;
+import dev.stardust.vm.bundle.BundleWriter;
+import dev.stardust.vm.bundle.PackedVm;
+import dev.stardust.vm.bundle.SigningKey;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** Base class for commands that write a VM or snapshot to a bundle (.smolmachine file). */
+abstract class PackAction implements Callable<Integer> {
+    @Mixin
+    private NodeOptions node;
+
+    @Mixin
+    private PasswordOption password;
+
+    @ArgGroup
+    private Memory memory;
+
+    /** Mutually exclusive options for whether the bundle includes the VM's memory. */
+    private static final class Memory {
+        @Option(
+                names = "--with-state",
+                description = "Require the VM's memory: fail if the VM is not running or the snapshot has no memory"
+                        + " (default: include memory if there is any).")
+        private boolean with;
+
+        @Option(
+                names = "--disk-only",
+                description = "Leave the memory out, so that the VM boots from its disks when the bundle is run.")
+        private boolean without;
+    }
+
+    @Option(
+            names = "--level",
+            paramLabel = "N",
+            description = "Set the zstd compression level, from 1 (fastest) to 19 (smallest) (default: 3).")
+    private int level = 3;
+
+    @Option(
+            names = "--sign",
+            paramLabel = "KEY",
+            description = "Sign the bundle with this key file from 'stardust bundle keygen'.")
+    private Path key;
+
+    @Option(names = "--encrypt", description = "Encrypt the bundle with a password.")
+    private boolean encrypt;
+
+    @Spec
+    private CommandSpec spec;
+
+    int pack(String of, Path target) throws IOException {
+        if (Files.isDirectory(target)
+                || !Files.isDirectory(target.toAbsolutePath().getParent())) {
+            throw new CliException(
+                    CliException.USAGE,
+                    "cannot write " + target + ": it is a directory, or its parent directory does not exist");
+        }
+        BundleWriter.Options options = options();
+        Boolean wanted = memory == null ? null : Boolean.valueOf(memory.with && !memory.without);
+        ApiClient client = node.client();
+        Bundles.Contents found = Jobs.run(client, Bundles.PACK, new Bundles.Pack(of, wanted, encrypt), of, state -> {});
+        PackedVm vm = PackedVm.ofJson(found.vm().toString(), "the node");
+        try (ByteProgress bar = ByteProgress.of("packing " + of)) {
+            BundleWriter.write(
+                    target, vm, ids -> client.ask(Bundles.CHUNKS, ids).chunks(), options, bar::to);
+        }
+        PrintWriter out = spec.commandLine().getOut();
+        out.printf(
+                "%s: %s, %s%s%s%n",
+                target,
+                Units.bytes(Files.size(target)),
+                vm.hasMemory() ? "memory and disks" : "disks only",
+                encrypt ? ", encrypted" : "",
+                key == null ? "" : ", signed by " + options.signer().signer().name());
+        out.flush();
+        return 0;
+    }
+
+    private BundleWriter.Options options() throws IOException {
+        if (password.given() && !encrypt) {
+            throw new CliException(CliException.USAGE, "--password-file requires --encrypt");
+        }
+        try {
+            SigningKey signer = key == null ? null : SigningKey.read(key);
+            return new BundleWriter.Options(level, encrypt ? password.choose("the new bundle") : null, signer);
+        } catch (IllegalArgumentException e) {
+            throw new CliException(CliException.USAGE, "--level: " + e.getMessage());
+        }
+    }
+}

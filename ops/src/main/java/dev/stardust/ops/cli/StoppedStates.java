@@ -1,0 +1,14 @@
+package dev.stardust.ops.cli;
+
+import java.util.Set;
+
+/** The states in which a VM is not running until it is started again: stopped, ended and failed. */
+final class StoppedStates {
+    private static final Set<String> ALL = Set.of("stopped", "ended", "failed");
+
+    private StoppedStates() {}
+
+    static boolean has(String state) {
+        return ALL.contains(state);
+    }
+}

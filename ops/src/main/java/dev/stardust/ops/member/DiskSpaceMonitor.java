@@ -1,0 +1,47 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.registry.Registry;
+import dev.stardust.cluster.registry.Txn;
+import java.io.File;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.concurrent.ScheduledExecutorService;
+
+/**
+ * Monitors free space on this host's disk and marks the host as full in the cluster state, so that no new data is
+ * placed on it. {@link DiskSpaceCore} makes the decision.
+ */
+final class DiskSpaceMonitor implements AutoCloseable {
+    private static final long POLL_MS = 1_000;
+
+    private final Registry registry;
+    private final EventLog events;
+    private final File folder;
+    private final DiskSpaceCore core;
+    private final ScheduledExecutorService thread = Daemons.one("space");
+
+    /** Starts monitoring the filesystem of the data directory. */
+    DiskSpaceMonitor(String host, Registry registry, EventLog events, Path data) {
+        this.registry = registry;
+        this.events = events;
+        folder = data.toFile();
+        core = new DiskSpaceCore(host);
+        Daemons.every(thread, POLL_MS, "reporting free disk space", this::poll);
+    }
+
+    private void poll() {
+        boolean was = core.isFull();
+        Optional<Txn> say = core.update(folder.getUsableSpace(), folder.getTotalSpace(), registry.now());
+        if (core.isFull() != was) {
+            events.add("cluster", "", was ? "this host's disk has free space again" : "this host's disk is full");
+        }
+        say.ifPresent(txn -> registry.commit(txn).toCompletableFuture().join());
+    }
+
+    @Override
+    public void close() {
+        thread.shutdownNow();
+    }
+}

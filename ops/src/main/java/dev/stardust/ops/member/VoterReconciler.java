@@ -1,0 +1,83 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.registry.RaftRegistry;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.catalog.Picture;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Maintains the Raft membership, on the leader. It replaces a voter that stays dead with a live host; a host that was
+ * stopped on purpose keeps its vote. It also removes Raft peers left behind by interrupted joins and leaves.
+ */
+final class VoterReconciler implements AutoCloseable {
+    private static final long POLL_MS = 2_000;
+
+    private final RaftRegistry registry;
+    private final Catalog catalog;
+    private final EventLog events;
+    private final ScheduledExecutorService thread = Daemons.one("voters");
+    private final Map<String, Long> deadSinceNs = new HashMap<>();
+    private final Map<IncompleteHost, Long> abandonedSinceNs = new HashMap<>();
+
+    VoterReconciler(RaftRegistry registry, Catalog catalog, EventLog events) {
+        this.registry = registry;
+        this.catalog = catalog;
+        this.events = events;
+        Daemons.every(thread, POLL_MS, "checking the voters", this::reconcile);
+    }
+
+    private void reconcile() {
+        replaceDeadVoters(catalog.now());
+        removeAbandonedPeers(catalog.now());
+    }
+
+    private void removeAbandonedPeers(Picture picture) {
+        List<IncompleteHost> abandoned = IncompleteHost.all(picture, registry.peers()).stream()
+                .filter(host -> !host.joining())
+                .toList();
+        abandonedSinceNs.keySet().retainAll(abandoned);
+        long nowNs = System.nanoTime();
+        for (IncompleteHost host : abandoned) {
+            long ms = TimeUnit.NANOSECONDS.toMillis(nowNs - abandonedSinceNs.computeIfAbsent(host, first -> nowNs));
+            if (ms >= ClusterSetting.VOTER_AFTER.ms(picture)
+                    && registry.leaderTerm().isPresent()) {
+                host.remove(catalog, registry).toCompletableFuture().join();
+                events.add("host", host.name(), "removed: its join or leave was never completed");
+            }
+        }
+    }
+
+    private void replaceDeadVoters(Picture picture) {
+        List<String> voters = registry.voters();
+        List<String> dead = voters.stream()
+                .filter(host -> picture.hosts().containsKey(host) && picture.stateOf(host) == HostState.DEAD)
+                .toList();
+        deadSinceNs.keySet().retainAll(dead);
+        long nowNs = System.nanoTime();
+        for (String host : dead) {
+            long deadMs = TimeUnit.NANOSECONDS.toMillis(nowNs - deadSinceNs.computeIfAbsent(host, first -> nowNs));
+            List<String> heirs = picture.living().stream()
+                    .filter(other -> !voters.contains(other) && picture.isUpgraded(other))
+                    .toList();
+            if (deadMs >= ClusterSetting.VOTER_AFTER.ms(picture)
+                    && registry.leaderTerm().isPresent()
+                    && !heirs.isEmpty()
+                    && registry.replaceVoter(host, heirs).toCompletableFuture().join()) {
+                events.add("host", picture.hostName(host), "still dead: another host has replaced it as a voter");
+            }
+        }
+    }
+
+    @Override
+    public void close() {
+        thread.shutdownNow();
+    }
+}

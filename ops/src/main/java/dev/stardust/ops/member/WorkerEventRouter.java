@@ -1,0 +1,90 @@
+package dev.stardust.ops.member;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chunk.arrival.DiskArrivals;
+import dev.stardust.chunk.arrival.DiskMender;
+import dev.stardust.chunk.memory.SharedDisks;
+import dev.stardust.migration.actor.Migrations;
+import dev.stardust.migration.worker.MigrationOps;
+import dev.stardust.vm.actor.FirstReads;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.disk.MissedExtents;
+import dev.stardust.vm.disk.Outbox;
+import dev.stardust.vm.worker.DeviceFault;
+import dev.stardust.vm.worker.MachineInfo;
+import dev.stardust.vm.worker.WorkersListener;
+import org.apache.pekko.actor.typed.ActorRef;
+
+/**
+ * Forwards events from worker processes to the node's current actors, because workers outlive actor systems. Events are
+ * dropped while no actors exist. That is safe: new actors query the state of all VMs.
+ */
+final class WorkerEventRouter implements WorkersListener {
+    private volatile ActorRef<HostActor.Command> host;
+    private volatile ActorRef<Migrations.Command> migrations;
+    private final SharedDisks shared;
+    private final DiskArrivals arrivals;
+    private final DiskMender mender;
+    private final FirstReads firstReads;
+    private volatile Runnable outbox = () -> {};
+
+    /** The arguments are notified of disk reads that find data missing or corrupt. */
+    WorkerEventRouter(SharedDisks shared, DiskArrivals arrivals, DiskMender mender, FirstReads firstReads) {
+        this.mender = mender;
+        this.shared = shared;
+        this.arrivals = arrivals;
+        this.firstReads = firstReads;
+    }
+
+    void onOutbox(Runnable look) {
+        outbox = look;
+    }
+
+    void to(ActorRef<HostActor.Command> newHost, ActorRef<Migrations.Command> newMigrations) {
+        host = newHost;
+        migrations = newMigrations;
+    }
+
+    @Override
+    public void machineChanged(MachineInfo machine) {
+        ActorRef<HostActor.Command> to = host;
+        if (to != null) {
+            to.tell(new HostActor.MachineTold(machine));
+        }
+    }
+
+    @Override
+    public void machineLost(MachineInfo machine) {
+        ActorRef<HostActor.Command> to = host;
+        if (to != null) {
+            to.tell(new HostActor.MachineTold(machine));
+            migrations.tell(new Migrations.MachineLost(machine.vm(), machine.reason()));
+        }
+    }
+
+    @Override
+    public void deviceFaulted(DeviceFault fault) {
+        ActorRef<HostActor.Command> to = host;
+        if (to != null) {
+            to.tell(new HostActor.DeviceFaulted(fault));
+        }
+    }
+
+    @Override
+    public void workerEvent(String workerId, String name, JsonNode body) {
+        ActorRef<Migrations.Command> to = migrations;
+        if (name.equals(MissedExtents.SHARED)) {
+            MissedExtents.pass(body, shared::want);
+            MissedExtents.pass(body, firstReads::read);
+        } else if (name.equals(MissedExtents.AWAITED)) {
+            MissedExtents.pass(body, arrivals::want);
+            MissedExtents.pass(body, firstReads::read);
+        } else if (name.equals(MissedExtents.DAMAGED)) {
+            MissedExtents.pass(body, mender::mend);
+        } else if (name.equals(Outbox.EVENT)) {
+            outbox.run();
+        } else if (to != null && name.equals(MigrationOps.PAUSED_EVENT)) {
+            to.tell(new Migrations.GuestPaused(body.path("vm").asText()));
+        }
+    }
+}

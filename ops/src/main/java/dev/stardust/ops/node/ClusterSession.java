@@ -1,0 +1,313 @@
+package dev.stardust.ops.node;
+
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RaftRegistry;
+import dev.stardust.cluster.registry.RaftSettings;
+import dev.stardust.cluster.registry.RegistryException;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.cluster.security.Credentials;
+import dev.stardust.ops.member.Identity;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.vm.actor.Inventory;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.worker.WorkerLauncher;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A node's session in its cluster: the local Raft store and the {@link Member} that runs on it. Both are restarted
+ * within the process after a join, a recovery or a change of TLS stage. Calls block.
+ */
+final class ClusterSession implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterSession.class);
+    private static final long ADDED_TIMEOUT_MS = 30_000;
+    private static final long STARTS_WITHIN_S = 15;
+
+    private final Settings settings;
+    private final NodeKeys keys;
+    private final WorkerLauncher launcher;
+    private final CompletableFuture<Void> left = new CompletableFuture<>();
+    private volatile Identity identity;
+    private volatile RaftRegistry registry;
+    private volatile Member member;
+    private volatile CompletableFuture<Void> memberStarted = new CompletableFuture<>();
+    private volatile boolean waitingForQuorum;
+    private volatile boolean closed;
+
+    /**
+     * The credentials that the Raft store was opened with. The node may reach the next TLS stage before its other
+     * components start.
+     */
+    private Credentials credentials;
+
+    ClusterSession(Settings settings, NodeKeys keys, Identity identity, WorkerLauncher launcher) {
+        this.settings = settings;
+        this.keys = keys;
+        this.identity = identity;
+        this.launcher = launcher;
+    }
+
+    Identity identity() {
+        return identity;
+    }
+
+    HostAddress address() {
+        return HostAddress.ofPortBase(settings.bind(), settings.portBase());
+    }
+
+    Optional<Member> currentMember() {
+        return Optional.ofNullable(member);
+    }
+
+    /** Returns the local copy of the cluster state, however stale it is. */
+    RegistryState state() {
+        RaftRegistry open = registry;
+        return open == null ? RegistryState.EMPTY : open.now();
+    }
+
+    /** Completes when the node has left its cluster. Fails if it was removed or can no longer take part. */
+    CompletableFuture<Void> left() {
+        return left;
+    }
+
+    /**
+     * Returns the running member. Waits briefly for a node that is starting, because the API listens before the node
+     * has rejoined.
+     */
+    Member member() {
+        if (member == null && !identity.cluster().isEmpty() && !waitingForQuorum) {
+            memberStarted
+                    .copy()
+                    .completeOnTimeout(null, STARTS_WITHIN_S, TimeUnit.SECONDS)
+                    .join();
+        }
+        return currentMember()
+                .orElseThrow(() -> new ClusterException(
+                        ErrorCode.REFUSED,
+                        identity.cluster().isEmpty()
+                                ? "this node is in no cluster: run 'stardust cluster init' to create one, or 'stardust"
+                                        + " cluster join MEMBER' to join one"
+                                : waitingForQuorum
+                                        ? "this node is waiting for a majority of the voters: start their nodes, or run 'stardust"
+                                                + " cluster recover' if they are permanently lost"
+                                        : "this node is still rejoining its cluster: try again in a few seconds"));
+    }
+
+    /** Rejoins the node's cluster. Without a quorum, it returns and leaves the node waiting for one. */
+    synchronized void resume() throws IOException, InterruptedException {
+        keys.requireSafe();
+        try {
+            startMember(open(identity, RaftSettings::joining, true));
+        } catch (IOException e) {
+            if (left.isCompletedExceptionally()) {
+                return; // That future carries the reason.
+            }
+            if (closed || !(e.getCause() instanceof RegistryException || e.getCause() instanceof TimeoutException)) {
+                throw e;
+            }
+            LOG.warn("this node is waiting for a majority of the voters; run 'stardust cluster recover' if they"
+                    + " are permanently lost");
+            waitForMajority();
+        }
+    }
+
+    private void waitForMajority() throws IOException {
+        open(identity, RaftSettings::joining, true);
+        waitingForQuorum = true;
+    }
+
+    /**
+     * Handles the removal of this host from its cluster. Takes no lock, because closing the Raft store is what aborts
+     * an attempt to rejoin.
+     */
+    void handleRemoval() {
+        left.completeExceptionally(new ClusterException(
+                ErrorCode.REFUSED,
+                "this host was removed from its cluster by 'stardust node rm', so the data directory " + settings.data()
+                        + " can no longer be used. Start a node with an empty data directory (--data), then run"
+                        + " 'stardust cluster join'"));
+        RaftRegistry open = registry;
+        if (open != null && member == null) {
+            open.close();
+        }
+    }
+
+    /** Rejoins if the node was waiting for a quorum and there is now a leader. */
+    synchronized void retry() throws IOException, InterruptedException {
+        if (waitingForQuorum && registry != null && registry.leader().isPresent()) {
+            try {
+                restart();
+            } catch (IOException | RuntimeException e) {
+                left.completeExceptionally(e);
+                throw e;
+            }
+        }
+    }
+
+    /** Restarts the node's components, so that they pick up changed settings such as the TLS stage. */
+    synchronized void restart() throws IOException, InterruptedException {
+        stopComponents();
+        resume();
+    }
+
+    /**
+     * Returns the identity with which a node outside any cluster enters this one. The Raft state of a failed attempt with another cluster
+     * is moved aside, not deleted: after the loss of {@code id.json}, it may be the only copy of a cluster's state. The node then takes a
+     * new id, because that cluster may count the old one as a voter.
+     */
+    synchronized Identity identityIn(String cluster, long generation) throws IOException {
+        Identity next = identity.inCluster(cluster, identity.hostId()).inGeneration(generation);
+        Path raft = next.raftFolder(settings.data());
+        if (Files.exists(raft) && !Files.exists(raft.resolve(next.group().toString()))) {
+            Path aside = raft.resolveSibling("abandoned-" + raft.getFileName() + "-" + System.currentTimeMillis());
+            Files.move(raft, aside);
+            LOG.warn("moved the Raft state of another cluster to {}; delete it if it is from a failed join", aside);
+            identity = Identity.create(settings.data(), settings.name());
+        }
+        return identity.inCluster(cluster, identity.hostId()).inGeneration(generation);
+    }
+
+    /**
+     * Creates a new cluster state with these entries and with this node as its only voter, then starts the node on it.
+     */
+    void createCluster(Identity next, List<List<Op>> entries) throws IOException, InterruptedException {
+        createCluster(next, entries, () -> {});
+    }
+
+    /**
+     * @param others waits until the other nodes have stopped their components; called after this node has stopped
+     *     its own
+     */
+    synchronized void createCluster(Identity next, List<List<Op>> entries, Runnable others)
+            throws IOException, InterruptedException {
+        replace(next, RaftSettings::first, others, fresh -> {
+            for (List<Op> part : entries) {
+                fresh.commit(new Txn(UUID.randomUUID().toString(), List.of(), part))
+                        .toCompletableFuture()
+                        .join();
+            }
+        });
+    }
+
+    /** Joins the cluster state of an existing member. */
+    synchronized void join(Identity next, JoinClient sponsor) throws IOException, InterruptedException {
+        replace(next, RaftSettings::joining, () -> {}, fresh -> {
+            sponsor.admit(
+                    new Nodes.Newcomer(next.hostId(), settings.name(), address().raft()));
+            fresh.awaitAdded(ADDED_TIMEOUT_MS);
+            if (!identity.cluster().isEmpty()) {
+                // The new cluster state may know neither this host nor its VMs.
+                Compare unknown = new Compare.Absent(Kind.RECLAIMS.key(next.hostId()));
+                fresh.commit(new Txn(
+                                UUID.randomUUID().toString(),
+                                List.of(unknown),
+                                List.of(Kind.RECLAIMS.put(next.hostId(), Inventory.LATE))))
+                        .toCompletableFuture()
+                        .join();
+            }
+        });
+    }
+
+    /**
+     * Stops the node's components, so that they never meet those of another generation, and waits for the new cluster
+     * state.
+     */
+    synchronized void stopAndAwaitRecovery() throws IOException {
+        stopComponents();
+        waitForMajority();
+    }
+
+    private interface RaftSettingsFactory {
+        RaftSettings of(String peerId, String address, UUID group, Path folder);
+    }
+
+    private interface RaftInitializer {
+        void into(RaftRegistry fresh) throws InterruptedException;
+    }
+
+    /**
+     * Switches to another cluster state. The previous one stays on disk, and remains in effect until the node is in the
+     * new one.
+     */
+    private void replace(Identity next, RaftSettingsFactory how, Runnable between, RaftInitializer entering)
+            throws IOException, InterruptedException {
+        keys.requireSafe();
+        stopComponents();
+        try {
+            between.run();
+            entering.into(open(next, how, false));
+            next.save(settings.data());
+        } catch (IOException | RuntimeException | InterruptedException e) {
+            stopComponents();
+            if (!identity.cluster().isEmpty()) {
+                waitForMajority();
+            }
+            throw e;
+        }
+        identity = next;
+        try {
+            startMember(registry);
+        } catch (IOException | RuntimeException e) {
+            waitForMajority();
+            throw e;
+        }
+    }
+
+    private RaftRegistry open(Identity as, RaftSettingsFactory how, boolean existing) throws IOException {
+        if (closed) {
+            throw new IOException("the node is shutting down");
+        }
+        RaftSettings raft = how.of(as.peerId(), address().raft(), as.group(), as.raftFolder(settings.data()));
+        credentials = keys.credentials();
+        registry = RaftRegistry.start(existing ? raft.existing() : raft, credentials);
+        return registry;
+    }
+
+    private void startMember(RaftRegistry open) throws IOException, InterruptedException {
+        try {
+            member = Member.start(settings, identity, open, launcher, WorkerMain.class, credentials);
+        } finally {
+            registry = member == null ? null : open; // A member that fails to start has closed the store.
+        }
+        var unused = member.left().thenRun(() -> left.complete(null));
+        memberStarted.complete(null);
+        LOG.info("node {} is a member of cluster {}", identity.hostId(), identity.cluster());
+    }
+
+    private void stopComponents() {
+        Member was = member;
+        memberStarted = memberStarted.isDone() ? new CompletableFuture<>() : memberStarted;
+        waitingForQuorum = false;
+        member = null;
+        if (was != null) {
+            was.close();
+        } else if (registry != null) {
+            registry.close();
+        }
+        registry = null;
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        synchronized (this) {
+            stopComponents();
+        }
+    }
+}

@@ -1,0 +1,102 @@
+package dev.stardust.ops.node;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.Call;
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.resource.Clusters;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Nodes.Cluster;
+import dev.stardust.ops.resource.Nodes.Newcomer;
+import java.util.Map;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+/** The client through which a joining node talks to an existing member of the cluster. Calls block. */
+interface JoinClient {
+    /** Returns the cluster's status. */
+    Cluster cluster();
+
+    /** Returns the generation of the cluster state. */
+    long generation();
+
+    /** Asks the member to add the joining node. */
+    void admit(Newcomer newcomer);
+
+    /** Returns a client for a member that is reached over HTTP. */
+    static JoinClient at(ApiClient api) {
+        return new JoinClient() {
+            @Override
+            public Cluster cluster() {
+                return relayingErrors(() -> api.ask(Nodes.CLUSTER, null));
+            }
+
+            @Override
+            public long generation() {
+                try {
+                    return relayingErrors(() -> api.ask(Clusters.STANDING, null))
+                            .generation();
+                } catch (ClusterException e) {
+                    if (e.code() == ErrorCode.NOT_FOUND) {
+                        return 0; // An older version has no recovery, and so no later generation.
+                    }
+                    throw e;
+                }
+            }
+
+            @Override
+            public void admit(Newcomer newcomer) {
+                relayingErrors(() -> api.ask(Nodes.ADMIT, newcomer));
+            }
+        };
+    }
+
+    /** Runs a request, and rethrows the member's error with the same error code. */
+    static <T> T relayingErrors(Supplier<T> answer) {
+        try {
+            return answer.get();
+        } catch (CliException e) {
+            ErrorCode code = Stream.of(ErrorCode.values())
+                    .filter(known -> known.exitCode() == e.exitCode())
+                    .findFirst()
+                    .orElse(ErrorCode.INTERNAL);
+            throw new ClusterException(
+                    code,
+                    e.getMessage().contains("API token")
+                            ? "cannot join: the cluster has a different API token than this node. Run 'stardust cluster"
+                                    + " token' on a member and pass its output with --token. For a cluster without TLS, copy a"
+                                    + " member's token file to this node and restart the node"
+                            : e.getMessage()
+                                    .replaceFirst(
+                                            "(check|start one with .*) --node$",
+                                            "MEMBER must be the host:port of a member's API, such as 10.0.0.1:7700"));
+        }
+    }
+
+    /** Returns a client for a member in this process. */
+    static JoinClient of(NodeService member) {
+        return new JoinClient() {
+            @Override
+            public long generation() {
+                return member.member().identity().generation();
+            }
+
+            @Override
+            public Cluster cluster() {
+                return member.routes()
+                        .ask(Nodes.CLUSTER, Call.of(null, Map.of()))
+                        .toCompletableFuture()
+                        .join();
+            }
+
+            @Override
+            public void admit(Newcomer newcomer) {
+                member.routes()
+                        .ask(Nodes.ADMIT, Call.of(newcomer, Map.of()))
+                        .toCompletableFuture()
+                        .join();
+            }
+        };
+    }
+}

@@ -1,0 +1,237 @@
+package dev.stardust.ops.node;
+
+import com.fasterxml.jackson.core.type.TypeReference;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.resource.Clusters;
+import dev.stardust.vm.actor.Inventory;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import java.util.zip.GZIPInputStream;
+import java.util.zip.GZIPOutputStream;
+
+/**
+ * The persistent key-value entries of the cluster state, that is, all entries without a lease. Backups contain these
+ * entries, and a recovery merges them into a new cluster state.
+ */
+record StateEntries(Map<String, String> values, long revision) {
+    /** The limit for an unpacked backup. It is far more cluster state than fits in a node's heap. */
+    private static final int MAX_BYTES = 128 << 20;
+
+    /** The size of one transaction, well within its limits. */
+    private static final int PART_CHARS = 200_000;
+
+    private static final int PART_OPS = 1_000;
+
+    /** How long failover waits for a host that was expected to join the recovered cluster. */
+    private static final long GATHER_MS = 30_000;
+
+    static StateEntries of(RegistryState state) {
+        Map<String, String> values = new TreeMap<>();
+        state.under("").stream()
+                .filter(entry -> entry.lease().isEmpty())
+                .forEach(entry -> values.put(entry.key(), entry.value()));
+        return new StateEntries(values, state.revision());
+    }
+
+    static StateEntries of(Clusters.Backup backup) {
+        try (InputStream in = new GZIPInputStream(
+                new ByteArrayInputStream(Objects.requireNonNullElse(backup.entries(), new byte[0])))) {
+            return new StateEntries(
+                    Api.JSON.readValue(in.readNBytes(MAX_BYTES), new TypeReference<TreeMap<String, String>>() {}),
+                    backup.revision());
+        } catch (IOException e) {
+            throw new ClusterException(ErrorCode.REFUSED, "the backup is damaged: " + e.getMessage());
+        }
+    }
+
+    Clusters.Backup backup(String cluster) {
+        ByteArrayOutputStream packed = new ByteArrayOutputStream();
+        try (OutputStream out = new GZIPOutputStream(packed)) {
+            out.write(Api.JSON.writeValueAsBytes(values));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return new Clusters.Backup(
+                cluster, revision, Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), packed.toByteArray());
+    }
+
+    /**
+     * Adds the hosts, deployments, VMs and volumes of a newer state. Replica and migration entries come only from the
+     * newer state, and drains are dropped, because old ones would undo later changes.
+     */
+    StateEntries withVmsOf(StateEntries newer) {
+        List<Kind<?>> living = List.of(
+                Kind.HOSTS,
+                Kind.DEPLOYMENTS,
+                Kind.VMS,
+                Kind.PLACEMENTS,
+                Kind.ARRIVALS,
+                Kind.VOLUMES,
+                Kind.REPLICAS,
+                Kind.MIGRATIONS);
+        return without(key -> isOf(key, List.of(Kind.REPLICAS, Kind.MIGRATIONS, Kind.DRAINS)))
+                .with(newer, living);
+    }
+
+    /** Adds the drains, labels, host removals and deployment revisions of a later state. */
+    StateEntries withUpkeepOf(StateEntries later) {
+        // A recreated deployment restarts its revision numbers, and a host may have lost all its labels.
+        return without(key -> later.has(Kind.DEPLOYMENTS, Kind.REVISIONS, key.replaceFirst("@[0-9]+$", ""))
+                        || later.has(Kind.HOSTS, Kind.LABELS, key))
+                .with(later, List.of(Kind.REVISIONS, Kind.DRAINS, Kind.LABELS, Kind.REMOVED));
+    }
+
+    /** Returns whether the key is of the kind {@code part}, and an {@code owner} entry of the same name exists. */
+    private boolean has(Kind<?> owner, Kind<?> part, String key) {
+        return key.startsWith(part.key(""))
+                && values.containsKey(owner.key(key.substring(part.key("").length())));
+    }
+
+    private static boolean isOf(String key, List<Kind<?>> kinds) {
+        return kinds.stream().anyMatch(kind -> key.startsWith(kind.key("")));
+    }
+
+    private StateEntries without(Predicate<String> keys) {
+        Map<String, String> rest = new TreeMap<>(values);
+        rest.keySet().removeIf(keys);
+        return new StateEntries(rest, revision);
+    }
+
+    private StateEntries with(StateEntries other, List<Kind<?>> kinds) {
+        Map<String, String> all = new TreeMap<>(values);
+        all.putAll(other.without(key -> !isOf(key, kinds)).values);
+        return new StateEntries(all, revision);
+    }
+
+    /** Clears the restart and failover rules of VMs that a later state lacks, because those VMs were removed. */
+    StateEntries withoutRulesOfRemoved(StateEntries later) {
+        Map<String, String> removed = new TreeMap<>(values);
+        removed.keySet().removeAll(later.values.keySet());
+        Map<String, String> all = new TreeMap<>(values);
+        new StateEntries(removed, revision)
+                .picture()
+                .vms()
+                .forEach((name, vm) -> all.put(Kind.VMS.key(name), Kind.VMS.write(vm.under(null))));
+        return new StateEntries(all, revision);
+    }
+
+    /**
+     * Renames a host to its id if another host has taken its name since.
+     *
+     * @param living ids of the reachable hosts, which keep their names
+     * @param latest the state whose hosts also keep their names
+     * @param own the name of this host, which may be in neither state
+     */
+    StateEntries withNamesFor(Set<String> living, StateEntries latest, String own) {
+        Picture picture = picture();
+        Set<String> keepers = new TreeSet<>(living);
+        picture.hosts().keySet().stream()
+                .filter(id -> latest.values.containsKey(Kind.HOSTS.key(id))
+                        && !picture.hostName(id).equals(own))
+                .forEach(keepers::add);
+        Set<String> taken = Stream.concat(Stream.of(own), keepers.stream().map(picture::hostName))
+                .collect(Collectors.toSet());
+        Map<String, String> all = new TreeMap<>(values);
+        Map<String, String> names = new TreeMap<>();
+        picture.hosts().forEach((id, host) -> {
+            if (keepers.contains(id) || !taken.contains(host.name())) {
+                names.put(id, host.name());
+            } else {
+                all.put(Kind.HOSTS.key(id), Kind.HOSTS.write(host.named(id)));
+            }
+        });
+        picture.all(Kind.HOST_NAMES).forEach((name, id) -> {
+            if (!name.equals(names.get(id))) {
+                all.remove(Kind.HOST_NAMES.key(name));
+            }
+        });
+        return new StateEntries(all, revision);
+    }
+
+    Picture picture() {
+        RegistryState state = RegistryState.EMPTY;
+        for (List<Op> part : parts(values)) {
+            state = state.apply(1, state.index() + 1, new Txn("part-" + state.index(), List.of(), part))
+                    .state();
+        }
+        return Picture.of(state);
+    }
+
+    /**
+     * Returns the transactions that initialize a new cluster state.
+     *
+     * @param hosts the hosts that will join; they do not count as dead although they have no lease yet
+     * @param old whether the entries come from a backup, which cannot know where a VM last ran
+     */
+    List<List<Op>> forNewRegistry(Set<String> hosts, boolean old) {
+        List<Kind<?>> outdated =
+                List.of(Kind.FENCED, Kind.GUARDS, Kind.LEFT_BEHIND, Kind.BOOTS, Kind.ROLLOUTS, Kind.ROLLOUT_STEPS);
+        Map<String, String> next = without(key -> old && isOf(key, outdated)).values;
+        hosts.forEach(host -> next.remove(Kind.FENCED.key(host)));
+        Stream.concat(hosts.stream(), picture().hosts().keySet().stream())
+                .forEach(host -> next.put(Kind.RECLAIMS.key(host), hosts.contains(host) ? "" : Inventory.LATE));
+        List<List<Op>> parts = parts(next);
+        parts.add(List.of(
+                new Op.LeaseRenew(Kind.GATHERING, GATHER_MS),
+                new Op.Put(Kind.SETTINGS.key(Kind.GATHERING), Kind.SETTINGS.write("hosts"), Kind.GATHERING)));
+        return parts;
+    }
+
+    private static List<List<Op>> parts(Map<String, String> all) {
+        List<List<Op>> parts = new ArrayList<>();
+        int chars = PART_CHARS;
+        for (Map.Entry<String, String> entry : all.entrySet()) {
+            if (chars >= PART_CHARS || parts.get(parts.size() - 1).size() == PART_OPS) {
+                parts.add(new ArrayList<>());
+                chars = 0;
+            }
+            parts.get(parts.size() - 1).add(new Op.Put(entry.getKey(), entry.getValue()));
+            chars += entry.getKey().length() + entry.getValue().length();
+        }
+        return parts;
+    }
+
+    /** Summarizes the result of a recovery with only these hosts. */
+    Clusters.Recovery outcome(String from, Set<String> hosts) {
+        Picture picture = picture();
+        return new Clusters.Recovery(
+                from,
+                hosts.stream().map(picture::hostName).toList(),
+                picture.hosts().keySet().stream()
+                        .filter(host -> !hosts.contains(host))
+                        .map(picture::hostName)
+                        .toList(),
+                picture.placements().keySet().stream()
+                        .filter(vm ->
+                                !hosts.contains(picture.placements().get(vm).host()))
+                        .toList(),
+                picture.volumes().keySet().stream()
+                        .filter(volume ->
+                                !hosts.contains(picture.volumes().get(volume).host())
+                                        && picture.find(Kind.REPLICAS, volume).isEmpty())
+                        .toList());
+    }
+}

@@ -1,0 +1,94 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.ops.resource.Bundles;
+import dev.stardust.ops.resource.Clusters;
+import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.Guests;
+import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.resource.Snapshots;
+import dev.stardust.ops.resource.Upkeep;
+import dev.stardust.ops.resource.Vms;
+import dev.stardust.ops.resource.Volumes;
+import java.util.Map;
+
+/** Describes API requests in plain words, such as "stop VM web", for the audit events in the event log. */
+final class RequestDescriptions {
+    private static final Map<Operation<?, ?>, String> TEMPLATES = Map.ofEntries(
+            Map.entry(Bundles.PACK, "pack a VM into a bundle"),
+            Map.entry(Bundles.RUN, "run a VM from a bundle"),
+            Map.entry(Bundles.IMPORT, "import a snapshot from a bundle"),
+            Map.entry(Clusters.TOKEN, "create a join token"),
+            Map.entry(Clusters.SECURE, "switch the cluster to TLS"),
+            Map.entry(Clusters.RECOVER, "recover the cluster state, or preview the recovery"),
+            Map.entry(Clusters.REJOIN, "rejoin the recovered cluster"),
+            Map.entry(Deployments.DEPLOY, "deploy %s"),
+            Map.entry(Deployments.APPLY, "deploy plan %s"),
+            Map.entry(Deployments.SCALE, "scale deployment %s"),
+            Map.entry(Deployments.ROLL_BACK, "roll deployment %s back"),
+            Map.entry(Deployments.QUOTA, "set or show the quota of deployment %s"),
+            Map.entry(Deployments.REMOVE, "remove deployment %s"),
+            Map.entry(Guests.BEGIN, "run a command in VM %s, or attach to it"),
+            Map.entry(Guests.SIGNAL, "send a signal to VM %s"),
+            Map.entry(Guests.COPY, "copy a file to or from VM %s"),
+            Map.entry(Images.TAG, "tag image %s"),
+            Map.entry(Images.IMPORT, "import an image"),
+            Map.entry(Images.PULL, "pull an image"),
+            Map.entry(Images.PUSH, "push image %s"),
+            Map.entry(Images.ARCHIVE, "save image %s to a file"),
+            Map.entry(Images.REMOVE, "remove image %s"),
+            Map.entry(Images.IMPORT_KERNEL, "import a kernel"),
+            Map.entry(Images.SET_DEFAULT_KERNEL, "make kernel %s the default"),
+            Map.entry(Images.REMOVE_KERNEL, "remove kernel %s"),
+            Map.entry(Images.SAVE_BASE, "save a base"),
+            Map.entry(Images.REMOVE_BASE, "remove base %s"),
+            Map.entry(Nodes.INIT, "create a cluster"),
+            Map.entry(Nodes.JOIN, "join a cluster"),
+            Map.entry(Nodes.ADMIT, "admit a host"),
+            Map.entry(Nodes.DRAIN, "drain host %s"),
+            Map.entry(Nodes.READY, "cancel the drain of host %s"),
+            Map.entry(Nodes.REMOVE, "remove host %s"),
+            Map.entry(Nodes.LEAVE, "leave the cluster"),
+            Map.entry(Snapshots.CREATE, "take a snapshot of VM %s"),
+            Map.entry(Snapshots.RESTORE, "restore VM %s to a snapshot"),
+            Map.entry(Snapshots.RESET, "reset VM %s"),
+            Map.entry(Snapshots.CLONE, "clone a VM or snapshot"),
+            Map.entry(Snapshots.REMOVE, "remove snapshot %s"),
+            Map.entry(Snapshots.PROTECT, "protect snapshot %s"),
+            Map.entry(Snapshots.UNPROTECT, "unprotect snapshot %s"),
+            Map.entry(Upkeep.REBALANCE, "rebalance the cluster"),
+            Map.entry(Upkeep.PRUNE, "free unused chunks"),
+            Map.entry(Upkeep.SET, "change setting %s"),
+            Map.entry(Upkeep.LABEL, "set or show the labels of host %s"),
+            Map.entry(Vms.RUN, "run VM %s"),
+            Map.entry(Vms.REMOVE, "remove VM %s"),
+            Map.entry(Vms.START, "start VM %s"),
+            Map.entry(Vms.STOP, "stop VM %s"),
+            Map.entry(Vms.SHUT_DOWN, "shut VM %s down"),
+            Map.entry(Vms.POWER_BUTTON, "press the power button of VM %s"),
+            Map.entry(Vms.BALLOON, "set the balloon of VM %s"),
+            Map.entry(Vms.MIGRATE, "migrate VM %s"),
+            Map.entry(Vms.CANCEL_MIGRATION, "cancel the migration of VM %s"),
+            Map.entry(Volumes.CREATE, "create a volume"),
+            Map.entry(Volumes.REMOVE, "remove volume %s"),
+            Map.entry(Volumes.SNAPSHOT, "take a snapshot of volume %s"),
+            Map.entry(Volumes.EXPORT, "export volume %s"),
+            Map.entry(Volumes.CLONE, "clone volume %s"),
+            Map.entry(Volumes.IMPORT, "import volume %s"),
+            Map.entry(Volumes.RESET, "reset volume %s"),
+            Map.entry(Volumes.RESIZE, "resize volume %s"));
+
+    private RequestDescriptions() {}
+
+    /** @param name the name of the object that the request acts on, or empty */
+    static String of(Operation<?, ?> operation, String name) {
+        String words = TEMPLATES.getOrDefault(operation, operation.method() + " " + operation.path());
+        return words.replace(" %s", name.isEmpty() ? "" : " " + name);
+    }
+
+    /** Whether {@code name} is a VM in a request's text, and not an image, volume or host with the same name. */
+    static boolean isAboutVm(String text, String name) {
+        return !name.isEmpty() && text.split(" failed: ", 2)[0].contains(" VM " + name);
+    }
+}

@@ -1,0 +1,154 @@
+package dev.stardust.ops.node;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.ops.resource.Clusters;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class StateEntriesTest {
+    private static final String VERSION_1 = "stardust-backup 1 crc32c=60758ee2 bytes=155\n"
+            + "{\"cluster\":\"c\",\"revision\":7,\"made\":\"2026-12-25T00:00:00Z\",\"entries\":\"H4sIAAAAAAACA6tWysxNTE8t1k9UslLKz0lR0lEqyy3WL09NgvOLUgtyMpMTi/XT8/NSoaK1AOHwzhQ4AAAA\"}";
+
+    @TempDir
+    Path folder;
+
+    private StateEntries read(String text) throws IOException {
+        Path file = Files.writeString(folder.resolve("backup"), text);
+        return StateEntries.of(
+                SealedJson.read(file, Clusters.Backup.KIND, Clusters.Backup.VERSION, Clusters.Backup.class));
+    }
+
+    @Test
+    void aBackupOfVersionOneIsReadAndADamagedOneRefused() throws IOException {
+        StateEntries entries = read(VERSION_1);
+        assertEquals(new StateEntries(Map.of("images/a", "old", "vms/web", "old", "replicas/gone", "old"), 7), entries);
+        assertEquals(entries, StateEntries.of(entries.backup("c")));
+        assertThrows(IOException.class, () -> read(VERSION_1.replace(":7,", ":8,")));
+        assertThrows(ClusterException.class, () -> StateEntries.of(new Clusters.Backup("c", 7, "", new byte[] {1})));
+    }
+
+    @Test
+    void vmsAndVolumeReplicasComeFromTheLiveState() throws IOException {
+        StateEntries living = new StateEntries(Map.of("images/b", "new", "vms/web", "new", "replicas/db", "new"), 9);
+        assertEquals(
+                Map.of("images/a", "old", "vms/web", "new", "replicas/db", "new"),
+                read(VERSION_1).withVmsOf(living).values());
+    }
+
+    @Test
+    void aRestoreKeepsLiveMigrationsAndDropsThoseOfTheBackup() {
+        StateEntries restored = new StateEntries(Map.of("migrations/db", "old"), 7)
+                .withVmsOf(new StateEntries(Map.of("migrations/web", "open"), 9));
+        RegistryState state = RegistryState.EMPTY;
+        for (List<Op> part : restored.forNewRegistry(Set.of("a"), true)) {
+            state = after(state, part);
+        }
+        assertEquals(
+                List.of("migrations/web"),
+                state.under("migrations/").stream().map(entry -> entry.key()).toList());
+    }
+
+    private static String host(String name) {
+        return Kind.HOSTS.write(
+                new HostEntry(name, HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2));
+    }
+
+    @Test
+    void hostsKeepNamesThatTheyTookAfterTheBackup() {
+        StateEntries backup = new StateEntries(
+                Map.of(
+                        "hosts/a-1",
+                        host("a"),
+                        "hosts/b-1",
+                        host("b"),
+                        "hosts/c-1",
+                        host("c"),
+                        "host-names/a",
+                        "a-1",
+                        "host-names/b",
+                        "b-1",
+                        "host-names/c",
+                        "c-1"),
+                7);
+        // The first was replaced, the second renamed, the third removed.
+        StateEntries living =
+                new StateEntries(Map.of("hosts/a-2", host("a"), "hosts/b-1", host("d"), "hosts/b-2", host("b")), 9);
+        Set<String> present = Set.of("a-2", "b-1", "b-2");
+        StateEntries restored = backup.withVmsOf(living).withNamesFor(Set.of("b-2"), living, "b");
+        assertEquals(List.of("a-1", "c"), restored.outcome("", present).away());
+        assertEquals(Map.of("c", "c-1"), restored.picture().all(Kind.HOST_NAMES));
+    }
+
+    @Test
+    void aLiveDeploymentKeepsOnlyItsOwnHistory() {
+        StateEntries backup =
+                new StateEntries(Map.of("revisions/shop@000005", "old", "revisions/shop-2@000001", "old"), 7);
+        StateEntries living = new StateEntries(Map.of("deployments/shop", "new", "revisions/shop@000001", "new"), 9);
+        assertEquals(
+                Map.of("deployments/shop", "new", "revisions/shop@000001", "new", "revisions/shop-2@000001", "old"),
+                backup.withVmsOf(living).withUpkeepOf(living).values());
+    }
+
+    @Test
+    void aHostThatIsInNeitherStateKeepsItsName() {
+        StateEntries backup = new StateEntries(Map.of("hosts/a-1", host("a"), "host-names/a", "a-1"), 7);
+        Picture restored = backup.withNamesFor(Set.of("a-2"), backup, "a").picture();
+        assertEquals("a-1", restored.hostName("a-1"));
+        assertEquals(Map.of(), restored.all(Kind.HOST_NAMES));
+    }
+
+    @Test
+    void drainsLabelsAndHostRemovalsComeFromTheLiveState() {
+        StateEntries backup = new StateEntries(Map.of("drains/a", "old", "labels/a", "old", "labels/c", "old"), 7);
+        assertEquals(
+                Set.of("labels/a", "labels/c"),
+                backup.withVmsOf(new StateEntries(Map.of(), 0)).values().keySet());
+        Map<String, String> now =
+                Map.of("hosts/a", "new", "drains/b", "new", "labels/b", "new", Kind.REMOVED.key("c"), "new");
+        StateEntries living = new StateEntries(now, 9);
+        Map<String, String> expected = new TreeMap<>(now);
+        expected.put("labels/c", "old");
+        assertEquals(expected, backup.withVmsOf(living).withUpkeepOf(living).values());
+    }
+
+    @Test
+    void aRecoveredClusterWaitsForItsHostsUntilALeaseExpires() {
+        List<List<Op>> parts = new StateEntries(Map.of(), 1).forNewRegistry(Set.of("a", "b"), false);
+        RegistryState state = RegistryState.EMPTY;
+        for (List<Op> part : parts) {
+            state = after(state, part);
+        }
+        state = after(state, List.of(Kind.ALIVE.put("a", "boot")));
+
+        assertTrue(Picture.of(state).isGathering());
+        assertFalse(
+                Picture.of(after(state, List.of(Kind.ALIVE.put("b", "boot")))).isGathering());
+        assertFalse(Picture.of(after(state, List.of(new Op.LeaseEnd(Kind.GATHERING, "not renewed"))))
+                .isGathering());
+    }
+
+    private static RegistryState after(RegistryState state, List<Op> ops) {
+        return state.apply(1, state.index() + 1, new Txn("txn-" + state.index(), List.of(), ops))
+                .state();
+    }
+}

@@ -1,0 +1,96 @@
+package dev.stardust.scheduler.actor;
+
+import dev.stardust.migration.core.Attempt;
+import dev.stardust.scheduler.placement.DrainPlan;
+import dev.stardust.scheduler.placement.DrainPlan.Fate;
+import dev.stardust.scheduler.placement.DrainPlan.Step;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.StopCause;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.function.Function;
+
+/** Moves VMs off drained hosts, a few at a time, as each host's {@link DrainPlan} specifies. Runs on the leader. */
+final class DrainController {
+    private static final int MAX_CONCURRENT_MOVES = 2;
+    private static final long RETRY_INTERVAL_MS = 30_000;
+    private static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
+
+    private final Catalog catalog;
+    private final HostDesk hosts;
+    private final BiConsumer<Attempt, String> move;
+    private final Consumer<Attempt> relocate;
+
+    /**
+     * The time of the last attempt to move each VM from its placement. A VM whose move failed waits behind the others.
+     */
+    private final Map<Map.Entry<String, Placement>, Long> triedMs = new HashMap<>();
+
+    DrainController(Catalog catalog, HostDesk hosts, BiConsumer<Attempt, String> move, Consumer<Attempt> relocate) {
+        this.catalog = catalog;
+        this.hosts = hosts;
+        this.move = move;
+        this.relocate = relocate;
+    }
+
+    /** Starts the next moves without blocking. A host that does not respond is queried again on the next call. */
+    void tick() {
+        Picture picture = catalog.now();
+        for (String host : picture.all(Kind.DRAINS).keySet()) {
+            if (picture.living().contains(host)) {
+                hosts.look(host).thenCompose(views -> catalog.current()
+                        .thenAccept(now -> act(now, host, views, System.currentTimeMillis())));
+            }
+        }
+    }
+
+    private synchronized void act(Picture picture, String host, Map<String, VmView> views, long nowMs) {
+        if (picture.find(Kind.DRAINS, host).isEmpty()) {
+            return;
+        }
+        triedMs.keySet().retainAll(picture.placements().entrySet());
+        List<Step> steps = DrainPlan.of(picture, host, views, nowMs);
+        StopCause cause = StopCause.drainOf(picture.hostName(host));
+        steps.stream()
+                .filter(step -> step.fate() == Fate.STOPS)
+                .forEach(step -> hosts.tell(
+                        host,
+                        step.vm(),
+                        STOP_TIMEOUT,
+                        told -> new HostActor.Act(step.vm(), HostActor.Verb.END, null, cause, told)));
+        Function<Step, Long> tried = step -> triedMs.getOrDefault(Map.entry(step.vm(), picture.placed(step.vm())), 0L);
+        List<Step> next = steps.stream()
+                .filter(step -> step.fate() == Fate.QUEUED || step.fate() == Fate.STUCK)
+                .filter(step -> Math.abs(nowMs - tried.apply(step)) >= RETRY_INTERVAL_MS)
+                .sorted(Comparator.comparing(tried))
+                .limit(Math.max(
+                        0,
+                        MAX_CONCURRENT_MOVES
+                                - steps.stream()
+                                        .filter(step -> step.fate() == Fate.MOVING)
+                                        .count()))
+                .toList();
+        for (Step step : next) {
+            Placement from = picture.placed(step.vm());
+            triedMs.put(Map.entry(step.vm(), from), nowMs);
+            Attempt attempt = new Attempt(UUID.randomUUID().toString(), step.vm(), host, step.to(), from.epoch());
+            if (DrainPlan.isRelocatable(picture, views.get(step.vm()))) {
+                relocate.accept(attempt);
+            } else {
+                move.accept(attempt, "because " + picture.hostName(host) + " is drained");
+            }
+        }
+    }
+}

@@ -1,0 +1,33 @@
+package dev.stardust.scheduler.actor;
+
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.catalog.Picture;
+import java.util.HashMap;
+import java.util.Map;
+
+/** Logs an event when a host changes state, for example when it joins or dies. Only the leader logs these events. */
+final class HostEventLogger {
+    private final EventLog events;
+    private Map<String, HostState> before;
+    private boolean led;
+
+    HostEventLogger(EventLog events) {
+        this.events = events;
+    }
+
+    void tick(Picture picture, boolean leads) {
+        Map<String, HostState> now = new HashMap<>();
+        picture.hosts().keySet().forEach(host -> now.put(host, picture.stateOf(host)));
+        if (leads && !led) {
+            events.add("cluster", "", "this node became the leader");
+        }
+        now.forEach((host, state) -> {
+            if (leads && before != null && state != before.get(host)) {
+                events.add("host", picture.hostName(host), state.words());
+            }
+        });
+        before = now;
+        led = leads;
+    }
+}

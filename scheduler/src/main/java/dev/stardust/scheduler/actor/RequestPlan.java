@@ -1,0 +1,47 @@
+package dev.stardust.scheduler.actor;
+
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.catalog.Catalog;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
+
+/**
+ * The plan for a scheduler request: a cluster state transaction, and the work that follows it.
+ *
+ * @param vms the VMs to lock against other requests until the work is done
+ * @param changes the change to each VM, for the user
+ * @param change the transaction to commit first
+ * @param work the work to do after the commit
+ */
+record RequestPlan(Set<String> vms, List<VmChange> changes, Change<?> change, Work work) {
+    /** Returns the transaction, with the condition that the Raft term is still {@code term}. */
+    Change<RequestPlan> inTerm(long term) {
+        List<Compare> when = new ArrayList<>(change.when());
+        when.add(new Compare.InTerm(term));
+        return new Change<>(when, change.then(), this);
+    }
+
+    /**
+     * Returns the transaction without a term condition. Used under an older leader, when each node plans its own
+     * requests.
+     */
+    Change<RequestPlan> inAnyTerm() {
+        return new Change<>(change.when(), change.then(), this);
+    }
+
+    /** The work that follows a plan's commit. */
+    interface Work {
+        /**
+         * Runs the work.
+         *
+         * @param progress receives progress updates
+         * @return a stage that fails with a {@link dev.stardust.cluster.protocol.ClusterException} for the user
+         */
+        CompletionStage<Void> run(Catalog catalog, HostDesk hosts, Consumer<Scheduler.Progress> progress);
+    }
+}
