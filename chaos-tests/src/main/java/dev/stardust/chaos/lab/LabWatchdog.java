@@ -48,7 +48,7 @@ final class LabWatchdog implements ProcessWatchdog {
             return "";
         }
         wokenAfter = took;
-        System.out.println("LabWatch: the lab machine has printed nothing for "
+        System.out.println("LabWatchdog: the lab machine has printed nothing for "
                 + took.minus(heardAfter).toSeconds() + " s; sending a newline to wake it");
         return "\n";
     }

@@ -5,5 +5,7 @@
  * <p>{@code LinuxRun} builds the images and starts {@code LabMain}, in the lab machine or directly on the host. {@code
  * LabMain} runs the cases in {@code LinuxCases} and prints a {@code Marker} line for each. See
  * docs/internals/testing.md.
+ *
+ * <p>Internal: not part of the supported API.
  */
 package dev.stardust.chaos.lab;

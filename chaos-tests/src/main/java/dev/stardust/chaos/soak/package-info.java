@@ -1,2 +1,6 @@
-/** Implements the long-running stress and upgrade tests of {@code stardust soak}. */
+/**
+ * Implements the long-running stress and upgrade tests of {@code stardust soak}.
+ *
+ * <p>Internal: not part of the supported API.
+ */
 package dev.stardust.chaos.soak;

@@ -132,7 +132,7 @@ class RemoteImageTest {
                 "the guest has printed hello", LIMIT_MS, () -> log("far").contains("hello"));
         long fetched = fetchedBytes() - before;
         System.out.printf(
-                "DistantImageTest: at the first guest output, after %.1f s, %.1f of %.0f MB were fetched%n",
+                "RemoteImageTest: at the first guest output, after %.1f s, %.1f of %.0f MB were fetched%n",
                 (System.nanoTime() - beganNs) / 1e9, fetched / 1e6, IMAGE_BYTES / 1e6);
         assertTrue(fetched < IMAGE_BYTES / 10, fetched + " bytes were fetched");
     }

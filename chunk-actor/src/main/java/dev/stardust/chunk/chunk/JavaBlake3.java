@@ -43,6 +43,6 @@ final class JavaBlake3 implements Blake3Library {
             int flagsStart,
             int flagsEnd,
             long output) {
-        throw new UnsupportedOperationException(HostSystem.needsLinux("to hash a guest's pages"));
+        throw new UnsupportedOperationException(HostSystem.needsLinux("hashing a guest's pages"));
     }
 }

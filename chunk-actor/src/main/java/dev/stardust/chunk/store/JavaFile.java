@@ -132,7 +132,7 @@ final class JavaFile implements FileAccess {
 
     @Override
     public MappedMemory map(boolean writable) throws IOException {
-        throw new IOException(HostSystem.needsLinux("to map " + path));
+        throw new IOException(HostSystem.needsLinux("mapping " + path));
     }
 
     @Override

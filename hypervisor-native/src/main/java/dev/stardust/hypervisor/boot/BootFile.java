@@ -141,7 +141,7 @@ final class BootFile implements AutoCloseable {
 
     private void readFully(long offset, long length, long to) {
         if (!contains(offset, length)) {
-            throw cutShort();
+            throw truncated();
         }
         for (long done = 0; done < length; ) {
             long n;
@@ -151,13 +151,13 @@ final class BootFile implements AutoCloseable {
                 throw new BootException("cannot read " + name + ": " + e.getMessage(), e);
             }
             if (n == 0) {
-                throw cutShort(); // The file shrank after it was opened.
+                throw truncated(); // The file shrank after it was opened.
             }
             done += n;
         }
     }
 
-    private BootException cutShort() {
+    private BootException truncated() {
         return new BootException(name + " is truncated. Download or copy the file again");
     }
 

@@ -35,13 +35,13 @@ public final class BootLoader {
     }
 
     private static EntryState loadByContent(BootFile kernel, BootSpec spec, BootTarget target) {
-        if (BzImage.isOne(kernel)) {
+        if (BzImage.matches(kernel)) {
             return LinuxBoot.load(BzImage.parse(kernel), spec, target);
         }
-        if (MultibootKernel.isOne(kernel)) {
+        if (MultibootKernel.matches(kernel)) {
             return MultibootBoot.load(kernel, spec, target);
         }
-        if (!Elf64.isOne(kernel)) {
+        if (!Elf64.matches(kernel)) {
             throw new BootException(kernel.name()
                     + " has an unsupported format. Use a Linux bzImage (vmlinuz), a 64-bit ELF file (vmlinux) or"
                     + " a file with a Multiboot header");
@@ -60,7 +60,7 @@ public final class BootLoader {
     }
 
     private static void requireTakesModules(BootFile kernel) {
-        if (!MultibootKernel.isOne(kernel)) {
+        if (!MultibootKernel.matches(kernel)) {
             throw new BootException(kernel.name() + " has no Multiboot header, so it cannot load modules");
         }
     }

@@ -54,7 +54,7 @@ record BzImage(
     private static final long PAGE = 0x1000;
 
     /** Returns whether the file has the signature of a bzImage. */
-    static boolean isOne(BootFile file) {
+    static boolean matches(BootFile file) {
         if (!file.contains(0, MAX_HEADER_END)) {
             return false;
         }
@@ -68,7 +68,7 @@ record BzImage(
      * @throws BootException if it is not one that has the 64-bit boot protocol
      */
     static BzImage parse(BootFile file) {
-        check(isOne(file), file, "is not a Linux bzImage");
+        check(matches(file), file, "is not a Linux bzImage");
         ByteBuffer in = file.read(0, MAX_HEADER_END);
         int version = in.getShort(VERSION) & 0xffff;
         check(

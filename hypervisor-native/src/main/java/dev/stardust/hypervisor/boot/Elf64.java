@@ -56,7 +56,7 @@ public final class Elf64 {
     }
 
     /** Returns whether the file has the ELF signature. */
-    static boolean isOne(BootFile file) {
+    static boolean matches(BootFile file) {
         return file.contains(0, EHDR_SIZE) && file.read(0, Integer.BYTES).getInt(0) == MAGIC;
     }
 
@@ -72,7 +72,7 @@ public final class Elf64 {
     }
 
     private void parse() {
-        check(isOne(file), "is not an ELF file");
+        check(matches(file), "is not an ELF file");
         ByteBuffer in = file.read(0, EHDR_SIZE);
         check(in.get(4) == CLASS_64 && in.get(5) == DATA_LSB, "is not a 64-bit little-endian ELF file");
         check(in.get(6) == VERSION && in.getInt(20) == VERSION, "has an unknown ELF version");

@@ -88,7 +88,7 @@ final class GrubConfig {
             if (command.end() == GrubScript.End.OPEN) {
                 openBlock(script, words, menu, loader, depth);
             } else {
-                obey(words, menu, loader, depth);
+                execute(words, menu, loader, depth);
             }
             if (command.end() == GrubScript.End.CLOSE) {
                 return true;
@@ -151,7 +151,7 @@ final class GrubConfig {
         return places;
     }
 
-    private void obey(List<String> words, Menu menu, Loader loader, int depth) {
+    private void execute(List<String> words, Menu menu, Loader loader, int depth) {
         if (words.isEmpty()) {
             return;
         }

@@ -22,7 +22,7 @@ public final class KernelKind {
     public static List<String> of(Path path) {
         List<String> kinds = new ArrayList<>();
         try (BootFile file = BootFile.open("file", path)) {
-            if (BzImage.isOne(file)) {
+            if (BzImage.matches(file)) {
                 BzImage.parse(file);
                 kinds.add("Linux bzImage, version " + version(file));
             }
@@ -32,10 +32,10 @@ public final class KernelKind {
             if (Multiboot1.offset(file) >= 0) {
                 kinds.add("Multiboot 1 kernel");
             }
-            if (kinds.isEmpty() && Elf64.isOne(file)) {
+            if (kinds.isEmpty() && Elf64.matches(file)) {
                 kinds.add("64-bit ELF kernel " + (PvhBoot.hasEntry(Elf64.parse(file)) ? "with" : "without")
                         + " PVH entry");
-            } else if (!kinds.isEmpty() && MultibootKernel.isOne(file)) {
+            } else if (!kinds.isEmpty() && MultibootKernel.matches(file)) {
                 MultibootKernel.find(file);
             }
         }

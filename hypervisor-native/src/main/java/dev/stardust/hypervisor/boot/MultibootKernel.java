@@ -24,7 +24,7 @@ sealed interface MultibootKernel permits Multiboot1, Multiboot2 {
     byte[] information(MultibootInfo info, long at);
 
     /** Whether a file has a header of either version. */
-    static boolean isOne(BootFile file) {
+    static boolean matches(BootFile file) {
         return Multiboot2Header.offset(file) >= 0 || Multiboot1.offset(file) >= 0;
     }
 

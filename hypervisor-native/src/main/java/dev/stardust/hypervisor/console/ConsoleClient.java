@@ -14,7 +14,7 @@ final class ConsoleClient {
     private boolean readable = true;
 
     /** Whether output can no longer be sent to the client. Its remaining input is still read. */
-    private boolean blind;
+    private boolean outputClosed;
 
     /** Attaches at a position of the output. */
     ConsoleClient(int fd, long from) {
@@ -29,7 +29,7 @@ final class ConsoleClient {
     /** Records an epoll event for the socket. */
     void note(boolean hungUp) {
         readable = true;
-        blind |= hungUp;
+        outputClosed |= hungUp;
     }
 
     /** Reads the client's input while the queue has space. A client that has closed its input still receives output. */
@@ -38,17 +38,17 @@ final class ConsoleClient {
             long received = input.receive(fd);
             if (received <= 0) {
                 readable = false;
-                blind |= received < 0 && !UnixSocket.isNotNow(received);
+                outputClosed |= received < 0 && !UnixSocket.isNotNow(received);
             }
         }
     }
 
     /** Sends pending output until the socket is full. */
     void write(OutputRing output) {
-        if (!blind) {
+        if (!outputClosed) {
             long position = output.send(fd, seen);
             if (position < 0) {
-                blind = true;
+                outputClosed = true;
             } else {
                 seen = position;
             }
@@ -57,7 +57,7 @@ final class ConsoleClient {
 
     /** Returns whether the client is disconnected and all its input has been read. */
     boolean isGone() {
-        return blind && !readable;
+        return outputClosed && !readable;
     }
 
     void close() {

@@ -67,13 +67,13 @@ public final class ConsoleLoop implements AutoCloseable {
             for (int i = 0; i < ready; i++) {
                 long token = epoll.token(i);
                 if (token != WAKE) {
-                    tell(token, epoll.conditions(i));
+                    dispatch(token, epoll.conditions(i));
                 }
             }
         }
     }
 
-    private void tell(long token, int conditions) {
+    private void dispatch(long token, int conditions) {
         ConsoleServer server;
         synchronized (servers) {
             server = servers.get((int) (token >> Integer.SIZE));

@@ -56,7 +56,7 @@ public final class ThreadedConsole implements ConsoleBackend {
             while (!closed) {
                 Connection connection = listener.accept(-1);
                 if (connection != null) {
-                    welcome(new Client(connection));
+                    addClient(new Client(connection));
                 }
             }
         } catch (IOException e) {
@@ -64,7 +64,7 @@ public final class ThreadedConsole implements ConsoleBackend {
         }
     }
 
-    private void welcome(Client client) {
+    private void addClient(Client client) {
         // Until output is sent, a disconnected client looks like one that has only closed its input.
         if (clients.size() == ConsoleServer.MAX_CLIENTS) {
             clients.stream()

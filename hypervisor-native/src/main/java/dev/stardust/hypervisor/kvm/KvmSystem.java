@@ -17,7 +17,7 @@ public final class KvmSystem extends KvmFd {
     private static final int TSC_DEADLINE = 1 << 24;
 
     /** The {@code KVM_CAP_*} capabilities that this VMM requires. */
-    private enum Need {
+    private enum RequiredCapability {
         IRQCHIP(0),
         USER_MEMORY(3),
         SET_TSS_ADDR(4),
@@ -37,7 +37,7 @@ public final class KvmSystem extends KvmFd {
 
         private final int number;
 
-        Need(int number) {
+        RequiredCapability(int number) {
             this.number = number;
         }
     }
@@ -62,7 +62,7 @@ public final class KvmSystem extends KvmFd {
                 throw new KvmException(
                         "KVM has API version " + version + ", but Stardust requires version " + API_VERSION, 0);
             }
-            for (Need need : Need.values()) {
+            for (RequiredCapability need : RequiredCapability.values()) {
                 if (call(KvmIoctl.KVM_CHECK_EXTENSION, need.number) == 0) {
                     throw new KvmException(
                             "this host's KVM lacks KVM_CAP_" + need + ". Upgrade the host to Linux 5.14 or newer", 0);

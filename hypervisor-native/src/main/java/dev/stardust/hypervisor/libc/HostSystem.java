@@ -32,7 +32,7 @@ public enum HostSystem {
     /** Loads the C library. The bindings assume Linux's constants and structures, so other systems are refused. */
     public static <T> T libc(Class<T> bindings) {
         if (!IS_LINUX) {
-            throw new UnsatisfiedLinkError(needsLinux("this"));
+            throw new UnsatisfiedLinkError(needsLinux("this feature"));
         }
         return LibraryLoader.create(bindings).load("c");
     }

@@ -15,7 +15,7 @@ import org.slf4j.LoggerFactory;
  */
 final class ExitDispatcher implements VcpuThread.ExitHandler {
     /** Is notified, on the vCPU's thread, when the guest stops. */
-    interface End {
+    interface StopListener {
         /** The guest powered off or asked for a reset. */
         void ended(String reason);
 
@@ -27,14 +27,14 @@ final class ExitDispatcher implements VcpuThread.ExitHandler {
 
     private final Bus ports;
     private final Bus memory;
-    private final End end;
+    private final StopListener end;
 
     /** The reason for stopping, once a device has requested a stop. Any vCPU thread may set it. */
     private volatile String ended;
 
     private volatile String failed;
 
-    ExitDispatcher(Bus ports, Bus memory, End end) {
+    ExitDispatcher(Bus ports, Bus memory, StopListener end) {
         this.ports = ports;
         this.memory = memory;
         this.end = end;

@@ -36,7 +36,7 @@ public final class KvmMachine implements LocalMachine {
         this.listener = listener;
         life = new MachineLife(spec.name(), spec.boot() != null, this::exits, listener);
         SpaceWatch space = new SpaceWatch(life::waitsFor);
-        hardware = MachineHardware.build(spec, disks, parts, new GuestEnd(), this::faulted, space, cores);
+        hardware = MachineHardware.build(spec, disks, parts, new GuestStopHandler(), this::faulted, space, cores);
         try {
             vcpus = new VcpuThreads(spec.name(), hardware.vcpus(), hardware.exits());
         } catch (RuntimeException | Error e) {
@@ -212,7 +212,7 @@ public final class KvmMachine implements LocalMachine {
     }
 
     /** Stops the machine when the guest powers off, resets or fails. Runs on the vCPU's thread. */
-    private final class GuestEnd implements ExitDispatcher.End {
+    private final class GuestStopHandler implements ExitDispatcher.StopListener {
         @Override
         public void ended(String why) {
             leave(Phase.ENDED, why);

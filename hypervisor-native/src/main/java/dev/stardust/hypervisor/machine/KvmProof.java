@@ -36,11 +36,11 @@ public final class KvmProof {
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(javaOptions);
         command.addAll(List.of("-cp", classPath, KvmProof.class.getName(), folder.toString()));
-        return answer(command, folder, LIMIT_S);
+        return runProbe(command, folder, LIMIT_S);
     }
 
     /** Runs a command that prints in the format of {@link #main}, with a timeout, and parses its result. */
-    static KvmSupport answer(List<String> command, Path folder, int limitS) {
+    static KvmSupport runProbe(List<String> command, Path folder, int limitS) {
         Process process = null;
         try {
             process = new ProcessBuilder(command)

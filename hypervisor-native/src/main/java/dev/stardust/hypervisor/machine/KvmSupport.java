@@ -28,7 +28,7 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
     static final String TIMED_OUT = " timed out after ";
 
     private static final long LIMIT_MS = 5_000;
-    private static final long LOOK_MS = 2;
+    private static final long POLL_INTERVAL_MS = 2;
 
     /** Executes kernel-mode instructions that Linux needs (see src/probe). */
     private static final Guest PROBE = new Guest("probe.elf", 4, "", "ok\n");
@@ -128,7 +128,7 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
                 return status.reason();
             }
             try {
-                Thread.sleep(LOOK_MS);
+                Thread.sleep(POLL_INTERVAL_MS);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 throw new IOException("interrupted", e);

@@ -75,7 +75,7 @@ final class MachineCpus {
     }
 
     /** Notifies the guest that it was paused. Call this before resuming a paused or restored machine. */
-    void tellPaused() {
+    void notifyPaused() {
         vcpus.forEach(KvmVcpu::tellPaused);
     }
 

@@ -33,7 +33,7 @@ final class MachineDevices {
     /**
      * Limits fault reports to a burst of four and then one per second, because a guest can cause faults at any rate.
      */
-    private static final RateLimit TOLD_FAULTS = new RateLimit(Rate.UNLIMITED, new Rate(1, 4, 0));
+    private static final RateLimit FAULT_REPORT_LIMIT = new RateLimit(Rate.UNLIMITED, new Rate(1, 4, 0));
 
     private final BiConsumer<String, String> faults;
     private final GuestMemory memory;
@@ -67,7 +67,7 @@ final class MachineDevices {
         }
         VirtioSlot slot = slot(index);
         EventFd interrupt = resources.add(new EventFd());
-        RateLimiter told = new RateLimiter(TOLD_FAULTS, System::nanoTime);
+        RateLimiter told = new RateLimiter(FAULT_REPORT_LIMIT, System::nanoTime);
         MmioTransport transport = resources.add(new MmioTransport(device, memory, interrupt, message -> {
             if (told.take(0) == 0) {
                 faults.accept(name, message);

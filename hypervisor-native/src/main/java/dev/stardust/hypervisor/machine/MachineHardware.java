@@ -42,7 +42,7 @@ import org.slf4j.LoggerFactory;
  */
 final class MachineHardware implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MachineHardware.class);
-    private static final MemoryRange OF_KVM = new MemoryRange(
+    private static final MemoryRange KVM_RESERVED_RANGE = new MemoryRange(
             MachineCore.IDENTITY_MAP_ADDRESS,
             MachineCore.TSS_ADDRESS + MachineCore.TSS_BYTES - MachineCore.IDENTITY_MAP_ADDRESS);
 
@@ -70,7 +70,7 @@ final class MachineHardware implements AutoCloseable {
             MachineSpec spec,
             List<BlockBackend> backends,
             List<DevicePart> parts,
-            ExitDispatcher.End end,
+            ExitDispatcher.StopListener end,
             BiConsumer<String, String> faults,
             SpaceWatch space,
             Function<MachineCore.Shape, MachineCore> cores,
@@ -141,7 +141,7 @@ final class MachineHardware implements AutoCloseable {
             MachineSpec spec,
             List<BlockBackend> disks,
             List<DevicePart> parts,
-            ExitDispatcher.End end,
+            ExitDispatcher.StopListener end,
             BiConsumer<String, String> faults,
             SpaceWatch space,
             Function<MachineCore.Shape, MachineCore> cores) {
@@ -180,10 +180,11 @@ final class MachineHardware implements AutoCloseable {
         if (bios == null) {
             rsdp = AcpiTables.write(memory, acpi);
         } else {
-            SortedMap<String, byte[]> files = BiosBoot.files(acpi, memory, OF_KVM, bootOrder());
+            SortedMap<String, byte[]> files = BiosBoot.files(acpi, memory, KVM_RESERVED_RANGE, bootOrder());
             BiosHardware.plugInto(ports, new FirmwareConfig(spec.vcpus(), files), exits);
         }
-        BootLoader.load(spec.boot(), new BootTarget(memory, rsdp, bareWords())).applyTo(cpus.first());
+        BootLoader.load(spec.boot(), new BootTarget(memory, rsdp, bareKernelArguments()))
+                .applyTo(cpus.first());
     }
 
     /** Returns the BIOS boot order: CDs first, then disks. */
@@ -194,7 +195,7 @@ final class MachineHardware implements AutoCloseable {
     }
 
     /** Returns the Linux-style kernel arguments that describe the devices to a kernel without an ACPI parser. */
-    private String bareWords() {
+    private String bareKernelArguments() {
         StringBuilder words = new StringBuilder();
         for (VirtioSlot slot : devices.slots()) {
             words.append("virtio_mmio.device=4K@0x")
@@ -224,7 +225,7 @@ final class MachineHardware implements AutoCloseable {
 
     /** Prepares to resume the vCPUs, which must all be parked. */
     void prepareToRun() {
-        cpus.tellPaused();
+        cpus.notifyPaused();
         startDevices();
     }
 

@@ -31,7 +31,7 @@ final class VcpuThread {
         void failed(String reason);
     }
 
-    private enum Order {
+    private enum Command {
         PARK,
         RUN,
         END
@@ -47,7 +47,7 @@ final class VcpuThread {
     private final Thread thread;
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
-    private volatile Order order = Order.PARK;
+    private volatile Command command = Command.PARK;
     private boolean parked = true;
     private int tid;
     private final AtomicLong exits = new AtomicLong();
@@ -63,15 +63,15 @@ final class VcpuThread {
 
     /** Lets the vCPU run. */
     void resume() {
-        give(Order.RUN);
+        sendCommand(Command.RUN);
     }
 
     /** Asks the vCPU to park and returns immediately. Thread-safe. A later resume cancels the request. */
     void askToPark() {
         lock.lock();
         try {
-            if (order == Order.RUN) {
-                give(Order.PARK);
+            if (command == Command.RUN) {
+                sendCommand(Command.PARK);
             }
         } finally {
             lock.unlock();
@@ -112,7 +112,7 @@ final class VcpuThread {
 
     /** Asks the thread to exit and returns immediately. */
     void askToEnd() {
-        give(Order.END);
+        sendCommand(Command.END);
     }
 
     /** Waits for the thread to exit after {@link #askToEnd}. */
@@ -135,11 +135,11 @@ final class VcpuThread {
         return exits.get();
     }
 
-    private void give(Order next) {
+    private void sendCommand(Command next) {
         lock.lock();
         try {
-            order = next;
-            if (next == Order.RUN) {
+            command = next;
+            if (next == Command.RUN) {
                 changed.signalAll();
                 return;
             }
@@ -172,10 +172,10 @@ final class VcpuThread {
         try {
             parked = true;
             changed.signalAll();
-            while (order == Order.PARK) {
+            while (command == Command.PARK) {
                 changed.awaitUninterruptibly();
             }
-            if (order == Order.END) {
+            if (command == Command.END) {
                 return false;
             }
             vcpu.clearExitRequest();
@@ -187,7 +187,7 @@ final class VcpuThread {
     }
 
     private void runUntilParked() {
-        while (order == Order.RUN) {
+        while (command == Command.RUN) {
             if (!vcpu.run()) {
                 clearStaleExitRequest();
             } else if (!handleExit()) {
@@ -220,7 +220,7 @@ final class VcpuThread {
     private void clearStaleExitRequest() {
         lock.lock();
         try {
-            if (order == Order.RUN) {
+            if (command == Command.RUN) {
                 vcpu.clearExitRequest();
             }
         } finally {
@@ -232,8 +232,8 @@ final class VcpuThread {
     private void parkMyself() {
         lock.lock();
         try {
-            if (order == Order.RUN) {
-                order = Order.PARK;
+            if (command == Command.RUN) {
+                command = Command.PARK;
             }
         } finally {
             lock.unlock();

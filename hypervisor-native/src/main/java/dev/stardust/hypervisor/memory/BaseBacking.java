@@ -13,24 +13,24 @@ import dev.stardust.hypervisor.libc.MappedMemory;
  */
 final class BaseBacking implements Backing {
     /** The minimum size, in pages, of an isolated range that is discarded. */
-    static final int MIN_PAGES_APART = 16;
+    static final int MIN_ISOLATED_PAGES = 16;
 
     /**
      * The maximum number of isolated ranges over the RAM's lifetime. With it, 50 machines use less than half of a
      * process's mappings.
      */
-    static final int MAX_PLACES = 256;
+    static final int MAX_ISOLATED_RANGES = 256;
 
     private final MappedMemory mapping;
     private final long ramAt;
     private final long sizeBytes;
-    private final DirtyBitmap begun;
+    private final DirtyBitmap initiallyTouched;
 
     /** The pages that were replaced by anonymous memory. */
     private final DirtyBitmap replaced;
 
     /** Never decremented, because ranges that have grown together may still be separate mappings. */
-    private int places;
+    private int isolatedRanges;
 
     /**
      * Creates the backing for an existing mapping.
@@ -39,7 +39,7 @@ final class BaseBacking implements Backing {
      * @param begun the pages of the file that count as touched
      */
     BaseBacking(MappedMemory mapping, long ramAt, long sizeBytes, DirtyBitmap begun) {
-        this.begun = begun;
+        this.initiallyTouched = begun;
         this.mapping = mapping;
         this.ramAt = ramAt;
         this.sizeBytes = sizeBytes;
@@ -55,10 +55,10 @@ final class BaseBacking implements Backing {
             return true;
         }
         if (!adjoins(first, count)) {
-            if (count < MIN_PAGES_APART || places == MAX_PLACES) {
+            if (count < MIN_ISOLATED_PAGES || isolatedRanges == MAX_ISOLATED_RANGES) {
                 return false;
             }
-            places++;
+            isolatedRanges++;
         }
         mapping.overlayAnonymous(ramAt + at, length);
         replaced.setRange(first, count);
@@ -81,7 +81,7 @@ final class BaseBacking implements Backing {
     public void addTouched(DirtyBitmap into) {
         TouchedPages.ofPrivateMapping(mapping.address() + ramAt, sizeBytes, into);
         replaced.orInto(into);
-        begun.orInto(into);
+        initiallyTouched.orInto(into);
     }
 
     @Override

@@ -11,7 +11,7 @@ final class FileBacking implements Backing {
 
     private final int fd;
     private final long sizeBytes;
-    private final DirtyBitmap begun;
+    private final DirtyBitmap initiallyTouched;
 
     /**
      * Takes ownership of the descriptor.
@@ -22,7 +22,7 @@ final class FileBacking implements Backing {
     FileBacking(int fd, long sizeBytes, DirtyBitmap begun) {
         this.fd = fd;
         this.sizeBytes = sizeBytes;
-        this.begun = begun;
+        this.initiallyTouched = begun;
     }
 
     @Override
@@ -36,7 +36,7 @@ final class FileBacking implements Backing {
     @Override
     public void addTouched(DirtyBitmap into) {
         TouchedPages.ofFile(fd, sizeBytes, into);
-        begun.orInto(into);
+        initiallyTouched.orInto(into);
     }
 
     @Override

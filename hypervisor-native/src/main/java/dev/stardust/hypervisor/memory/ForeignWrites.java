@@ -60,13 +60,13 @@ public final class ForeignWrites implements AutoCloseable {
         pageMap = Libc.open("/proc/" + pid + "/pagemap", OpenFlags.READ_ONLY);
         try {
             Libc.check(
-                    ask(faults, UFFDIO_REGISTER, address, sizeBytes, REGISTER_MODE_WP),
+                    ioctl(faults, UFFDIO_REGISTER, address, sizeBytes, REGISTER_MODE_WP),
                     "registering guest memory for dirty page tracking");
             registered = true;
             if (shared) {
                 // Protect unmapped pages too, because a page can be unmapped after it was written.
                 Libc.check(
-                        ask(faults, UFFDIO_WRITEPROTECT, address, sizeBytes, WRITEPROTECT_MODE_WP),
+                        ioctl(faults, UFFDIO_WRITEPROTECT, address, sizeBytes, WRITEPROTECT_MODE_WP),
                         "write-protecting guest memory");
             }
         } catch (NativeException e) {
@@ -89,7 +89,7 @@ public final class ForeignWrites implements AutoCloseable {
         long anyOf = shared ? 0 : PRESENT | SWAPPED;
         for (long from = address; from < end; from = argument.getLong(WALK_END_AT)) {
             int found = Libc.check(
-                    ask(
+                    ioctl(
                             pageMap,
                             PAGEMAP_SCAN,
                             SCAN_BYTES,
@@ -112,7 +112,7 @@ public final class ForeignWrites implements AutoCloseable {
         }
     }
 
-    private int ask(int fd, long request, long... fields) {
+    private int ioctl(int fd, long request, long... fields) {
         argument.clear().asLongBuffer().put(fields);
         return Libc.C.ioctl(fd, request, Libc.address(argument));
     }
@@ -122,7 +122,7 @@ public final class ForeignWrites implements AutoCloseable {
     public void close() {
         // Without this check, some kernels would unregister the mapping from another userfaultfd that owns it.
         if (registered) {
-            var unused = ask(faults, UFFDIO_UNREGISTER, address, sizeBytes);
+            var unused = ioctl(faults, UFFDIO_UNREGISTER, address, sizeBytes);
         }
         Libc.C.close(pageMap);
     }

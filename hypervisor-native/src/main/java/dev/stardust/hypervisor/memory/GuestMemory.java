@@ -222,7 +222,7 @@ public final class GuestMemory implements AutoCloseable {
      * @throws GuestFaultException if the range is not in RAM
      */
     public long discard(long guestAddress, long length) {
-        return giveBack(guestAddress, length, true);
+        return freeRange(guestAddress, length, true);
     }
 
     /**
@@ -233,10 +233,10 @@ public final class GuestMemory implements AutoCloseable {
      * @throws GuestFaultException if the range is not in RAM
      */
     public long release(long guestAddress, long length) {
-        return giveBack(guestAddress, length, false);
+        return freeRange(guestAddress, length, false);
     }
 
-    private long giveBack(long guestAddress, long length, boolean needsZeros) {
+    private long freeRange(long guestAddress, long length, boolean needsZeros) {
         long at = checkedAddress(guestAddress, length) - address;
         long pageMask = -DirtyBitmap.PAGE_SIZE;
         long from = (at + DirtyBitmap.PAGE_SIZE - 1) & pageMask;

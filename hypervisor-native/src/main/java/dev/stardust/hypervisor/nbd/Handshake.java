@@ -26,7 +26,7 @@ final class Handshake {
     private final SocketInput input;
     private final SocketOutput output;
     private final List<NbdExport> exports;
-    private final Consumer<Agreed> onAgreed;
+    private final Consumer<NegotiatedExport> onAgreed;
     private boolean noZeroes;
     private boolean structured;
 
@@ -40,7 +40,7 @@ final class Handshake {
      *
      * @param onAgreed receives the result before the final reply is sent
      */
-    Handshake(SocketInput input, SocketOutput output, List<NbdExport> exports, Consumer<Agreed> onAgreed) {
+    Handshake(SocketInput input, SocketOutput output, List<NbdExport> exports, Consumer<NegotiatedExport> onAgreed) {
         this.input = input;
         this.output = output;
         this.exports = exports;
@@ -104,7 +104,7 @@ final class Handshake {
         if (export.isEmpty()) {
             return false;
         }
-        Agreed choice = choice(export.get());
+        NegotiatedExport choice = choice(export.get());
         ByteBuffer answer = ByteBuffer.allocate(Long.BYTES + Short.BYTES + (noZeroes ? 0 : RESERVED_BYTES))
                 .putLong(0, choice.sizeBytes())
                 .putShort(Long.BYTES, (short) export.get().transmissionFlags());
@@ -143,7 +143,7 @@ final class Handshake {
         if (export.isEmpty()) {
             return reply(option, Nbd.REP_ERR_UNKNOWN);
         }
-        Agreed choice = choice(export.get());
+        NegotiatedExport choice = choice(export.get());
         boolean sent = reply(option, Nbd.REP_INFO, exportInfo(choice))
                 && reply(option, Nbd.REP_INFO, blockSizes())
                 && (!asks(data, Nbd.INFO_NAME) || reply(option, Nbd.REP_INFO, nameInfo(export.get())));
@@ -163,7 +163,7 @@ final class Handshake {
         return found;
     }
 
-    private static ByteBuffer exportInfo(Agreed choice) {
+    private static ByteBuffer exportInfo(NegotiatedExport choice) {
         return ByteBuffer.allocate(Short.BYTES + Long.BYTES + Short.BYTES)
                 .putShort((short) Nbd.INFO_EXPORT)
                 .putLong(choice.sizeBytes())
@@ -241,8 +241,8 @@ final class Handshake {
         return data.hasRemaining() ? Optional.empty() : Optional.of(queries);
     }
 
-    private Agreed choice(NbdExport export) {
-        return new Agreed(export, export.backend().sizeBytes(), structured, export.equals(allocationOf));
+    private NegotiatedExport choice(NbdExport export) {
+        return new NegotiatedExport(export, export.backend().sizeBytes(), structured, export.equals(allocationOf));
     }
 
     /** No name means the one export, if there is just one. */

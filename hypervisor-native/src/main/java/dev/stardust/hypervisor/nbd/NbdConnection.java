@@ -39,7 +39,7 @@ final class NbdConnection {
     /** Under {@link #turn}. */
     private int started;
 
-    private volatile Agreed agreed;
+    private volatile NegotiatedExport agreed;
 
     /** Under this object's lock; the last thread that ends closes the socket. */
     private int threads;
@@ -93,7 +93,7 @@ final class NbdConnection {
         }
     }
 
-    private void agree(Agreed choice) {
+    private void agree(NegotiatedExport choice) {
         agreed = choice;
         server.agreed();
     }
@@ -140,12 +140,12 @@ final class NbdConnection {
     }
 
     /** Returns whether the handshake has exceeded its time limit. */
-    boolean isLate(long nowNanos, long limitNanos) {
+    boolean isHandshakeExpired(long nowNanos, long limitNanos) {
         return agreed == null && nowNanos - sinceNanos > limitNanos;
     }
 
     /** Returns whether the handshake is in progress. */
-    boolean isShaking() {
+    boolean isHandshaking() {
         return agreed == null;
     }
 

@@ -81,9 +81,9 @@ public final class NbdServer implements AutoCloseable {
         int number = 0;
         while (!closed) {
             try {
-                LocalListener.Connection client = listener.accept(hangUpLate() ? LATE_CHECK_MS : -1);
+                LocalListener.Connection client = listener.accept(closeExpiredHandshakes() ? LATE_CHECK_MS : -1);
                 if (client != null) {
-                    welcome(client, number++);
+                    addClient(client, number++);
                 }
             } catch (IOException e) {
                 LOG.warn("cannot accept an NBD client at {}: {}", path, e.getMessage());
@@ -93,12 +93,12 @@ public final class NbdServer implements AutoCloseable {
     }
 
     /** Disconnects clients whose handshake has timed out. Returns whether any handshake is in progress. */
-    private synchronized boolean hangUpLate() {
+    private synchronized boolean closeExpiredHandshakes() {
         long now = System.nanoTime();
         boolean some = false;
         for (NbdConnection connection : connections) {
-            some |= connection.isShaking();
-            if (connection.isLate(now, handshakeLimitNanos)) {
+            some |= connection.isHandshaking();
+            if (connection.isHandshakeExpired(now, handshakeLimitNanos)) {
                 LOG.warn(
                         "disconnecting an NBD client of {}: it did not select a disk before the handshake timeout",
                         path);
@@ -108,7 +108,7 @@ public final class NbdServer implements AutoCloseable {
         return some;
     }
 
-    private synchronized void welcome(LocalListener.Connection client, int number) {
+    private synchronized void addClient(LocalListener.Connection client, int number) {
         if (closed || connections.size() == MAX_CLIENTS) {
             LOG.warn("refused an NBD client at {}: {} clients are already connected", path, connections.size());
             client.close();
@@ -193,7 +193,7 @@ public final class NbdServer implements AutoCloseable {
      * is closed.
      */
     public synchronized void awaitLastClient() throws InterruptedException {
-        while (!closed && !(wasUsed && connections.stream().allMatch(NbdConnection::isShaking))) {
+        while (!closed && !(wasUsed && connections.stream().allMatch(NbdConnection::isHandshaking))) {
             wait();
         }
     }
@@ -223,10 +223,10 @@ public final class NbdServer implements AutoCloseable {
         quiesce();
         gate.close();
         hangUp(false);
-        awaitNobody();
+        awaitConnectionsClosed();
     }
 
-    private synchronized void awaitNobody() {
+    private synchronized void awaitConnectionsClosed() {
         boolean interrupted = false;
         while (!connections.isEmpty()) {
             try {

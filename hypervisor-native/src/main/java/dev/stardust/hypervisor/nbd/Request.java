@@ -51,7 +51,7 @@ final class Request {
     }
 
     /** Validates the request. Returns an NBD error code, or 0 if it is valid and within the export. */
-    int check(Agreed agreed) {
+    int check(NegotiatedExport agreed) {
         if ((flags & ~allowedFlags()) != 0) {
             return Nbd.EINVAL;
         }
@@ -74,11 +74,11 @@ final class Request {
         };
     }
 
-    private int change(Agreed agreed, int outside) {
+    private int change(NegotiatedExport agreed, int outside) {
         return agreed.export().readOnly() ? Nbd.EPERM : inside(agreed, outside);
     }
 
-    private int inside(Agreed agreed, int outside) {
+    private int inside(NegotiatedExport agreed, int outside) {
         return offset >= 0 && offset <= agreed.sizeBytes() && length <= agreed.sizeBytes() - offset ? 0 : outside;
     }
 }

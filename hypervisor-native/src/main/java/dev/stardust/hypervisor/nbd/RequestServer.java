@@ -22,7 +22,7 @@ final class RequestServer implements AutoCloseable {
 
     private final NbdServer server;
     private final NbdConnection connection;
-    private final Agreed agreed;
+    private final NegotiatedExport agreed;
     private final BlockBackend backend;
     private final SocketInput input;
     private final SocketOutput output;
@@ -40,7 +40,12 @@ final class RequestServer implements AutoCloseable {
     /** What the request is to be answered with, as far as it is known. */
     private int error;
 
-    RequestServer(NbdServer server, NbdConnection connection, Agreed agreed, SocketInput input, SocketOutput output) {
+    RequestServer(
+            NbdServer server,
+            NbdConnection connection,
+            NegotiatedExport agreed,
+            SocketInput input,
+            SocketOutput output) {
         this.server = server;
         this.connection = connection;
         this.agreed = agreed;

@@ -92,11 +92,11 @@ public final class PowerController implements BusDevice {
     /** Asks the guest to shut down, as pressing the power button does. From any thread. */
     public void pressPowerButton() {
         pending.getAndUpdate(events -> events | POWER_BUTTON);
-        tell();
+        pulseInterrupt();
     }
 
     /** Raises a new edge each time, because an edge is lost if the guest is not listening yet. */
-    private void tell() {
+    private void pulseInterrupt() {
         line.set(true);
         line.set(false);
     }
@@ -120,7 +120,7 @@ public final class PowerController implements BusDevice {
         }
         pending.set(events);
         if (events != 0) {
-            tell();
+            pulseInterrupt();
         }
     }
 }

@@ -39,8 +39,8 @@ final class FeatureRegisters {
 
     void writeDriver(int value) {
         switch (driverSelect) {
-            case 0 -> driver = Halves.withLow(driver, value);
-            case 1 -> driver = Halves.withHigh(driver, value);
+            case 0 -> driver = RegisterHalves.withLow(driver, value);
+            case 1 -> driver = RegisterHalves.withHigh(driver, value);
             default -> {}
         }
     }

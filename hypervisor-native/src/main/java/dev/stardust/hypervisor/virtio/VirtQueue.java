@@ -71,10 +71,10 @@ final class VirtQueue {
         descriptors = 0;
         driver = 0;
         device = 0;
-        beginAnew();
+        resetIndexes();
     }
 
-    private void beginAnew() {
+    private void resetIndexes() {
         nextAvailable = 0;
         nextUsed = 0;
         consideredKnown = false;
@@ -108,7 +108,7 @@ final class VirtQueue {
     /** Disables the queue and resets its indexes. */
     void disable() {
         ready = false;
-        beginAnew();
+        resetIndexes();
     }
 
     /**
@@ -265,12 +265,12 @@ final class VirtQueue {
         }
         switch (register) {
             case MmioRegisters.QUEUE_NUM -> size = value;
-            case MmioRegisters.QUEUE_DESC_LOW -> descriptors = Halves.withLow(descriptors, value);
-            case MmioRegisters.QUEUE_DESC_HIGH -> descriptors = Halves.withHigh(descriptors, value);
-            case MmioRegisters.QUEUE_DRIVER_LOW -> driver = Halves.withLow(driver, value);
-            case MmioRegisters.QUEUE_DRIVER_HIGH -> driver = Halves.withHigh(driver, value);
-            case MmioRegisters.QUEUE_DEVICE_LOW -> device = Halves.withLow(device, value);
-            case MmioRegisters.QUEUE_DEVICE_HIGH -> device = Halves.withHigh(device, value);
+            case MmioRegisters.QUEUE_DESC_LOW -> descriptors = RegisterHalves.withLow(descriptors, value);
+            case MmioRegisters.QUEUE_DESC_HIGH -> descriptors = RegisterHalves.withHigh(descriptors, value);
+            case MmioRegisters.QUEUE_DRIVER_LOW -> driver = RegisterHalves.withLow(driver, value);
+            case MmioRegisters.QUEUE_DRIVER_HIGH -> driver = RegisterHalves.withHigh(driver, value);
+            case MmioRegisters.QUEUE_DEVICE_LOW -> device = RegisterHalves.withLow(device, value);
+            case MmioRegisters.QUEUE_DEVICE_HIGH -> device = RegisterHalves.withHigh(device, value);
             default -> {}
         }
     }

@@ -23,7 +23,7 @@ class KvmProofTest {
     Path folder;
 
     private KvmSupport answer(String script) {
-        return KvmProof.answer(List.of("sh", "-c", script), folder, LIMIT_S);
+        return KvmProof.runProbe(List.of("sh", "-c", script), folder, LIMIT_S);
     }
 
     @ParameterizedTest

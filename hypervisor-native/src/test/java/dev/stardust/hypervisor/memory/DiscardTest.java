@@ -174,7 +174,7 @@ class DiscardTest {
         try (GuestMemory memory = open(true)) {
             fill(memory, 0, 200, WRITTEN);
             memory.deviceDirty().clear();
-            assertEquals(0, memory.discard(50 * PAGE, (BaseBacking.MIN_PAGES_APART - 1) * PAGE));
+            assertEquals(0, memory.discard(50 * PAGE, (BaseBacking.MIN_ISOLATED_PAGES - 1) * PAGE));
             assertEquals(WRITTEN, memory.getU8(50 * PAGE), "as it was, never as in the base");
             assertEquals(0, memory.deviceDirty().cardinality());
             assertEquals(1, MemoryUse.of(memory).mappings());
@@ -198,14 +198,14 @@ class DiscardTest {
                 memory.putU8((long) random.nextInt(PAGES) * PAGE, WRITTEN);
             }
             int mappings = MemoryUse.of(memory).mappings();
-            assertTrue(mappings <= 2 * BaseBacking.MAX_PLACES + 1, mappings + " mappings");
+            assertTrue(mappings <= 2 * BaseBacking.MAX_ISOLATED_RANGES + 1, mappings + " mappings");
         }
     }
 
     @Test
     void isolatedRangesAreLimited() throws IOException {
-        int places = BaseBacking.MAX_PLACES + 40;
-        long stride = (BaseBacking.MIN_PAGES_APART + 1) * PAGE;
+        int places = BaseBacking.MAX_ISOLATED_RANGES + 40;
+        long stride = (BaseBacking.MIN_ISOLATED_PAGES + 1) * PAGE;
         Path big = dir.resolve("big.mem");
         try (RandomAccessFile file = new RandomAccessFile(big.toFile(), "rw")) {
             file.setLength(places * stride);
@@ -215,9 +215,10 @@ class DiscardTest {
             for (int i = 0; i < places; i++) {
                 given += memory.discard(i * stride, stride - PAGE) > 0 ? 1 : 0;
             }
-            assertEquals(BaseBacking.MAX_PLACES, given);
+            assertEquals(BaseBacking.MAX_ISOLATED_RANGES, given);
             // Two for each, since the first is at the start of RAM.
-            assertEquals(2 * BaseBacking.MAX_PLACES, MemoryUse.of(memory).mappings());
+            assertEquals(
+                    2 * BaseBacking.MAX_ISOLATED_RANGES, MemoryUse.of(memory).mappings());
         }
     }
 

@@ -225,8 +225,8 @@ final class AgentSupervisor {
     List<Step> workloadNotStarted(String why, int errno, long nowMs) {
         return switch (errno) {
             case EBUSY -> workloadRuns(nowMs);
-            case ENOENT -> reportExit("cannot start the command: " + why, NOT_FOUND_CODE, errno);
-            case EACCES -> reportExit("cannot start the command: " + why, NOT_EXECUTABLE_CODE, errno);
+            case ENOENT -> reportExit(why, NOT_FOUND_CODE, errno);
+            case EACCES -> reportExit(why, NOT_EXECUTABLE_CODE, errno);
             default -> reportExit("cannot start the command: " + why, NOT_STARTED_CODE, errno);
         };
     }

@@ -207,7 +207,7 @@ final class QemuParts {
     /** Returns this process's view of the RAM. A clone that has not started gets a writable copy of its base. */
     synchronized GuestMemory memory() {
         if (!HostSystem.IS_LINUX) {
-            throw new MachineException(HostSystem.needsLinux("to read a guest's memory"));
+            throw new MachineException(HostSystem.needsLinux("reading a guest's memory"));
         }
         if (memory == null) {
             try {

@@ -12,7 +12,7 @@ import java.nio.file.Path;
  * Boots Debian's kernel with one boot protocol, and checks its memory, clock and serial port. The guest then powers
  * off, reboots or panics.
  */
-record BootCase(String name, Protocol protocol, int memoryMib, GuestEnd end) implements LinuxCase {
+record BootCase(String name, Protocol protocol, int memoryMib, GuestShutdown end) implements LinuxCase {
     @Override
     public String guestCommands() {
         return """

@@ -12,9 +12,9 @@ public final class LinuxCases {
     private static final List<LinuxCase> ALL = List.of(
             new HostKvmCase(),
             new TestGuestCase(),
-            new BootCase("direct", Protocol.LINUX, 8192, GuestEnd.POWER_BUTTON),
-            new BootCase("pvh", Protocol.PVH, LinuxGuest.MEMORY_MIB, GuestEnd.REBOOT),
-            new BootCase("elf64", Protocol.ELF64, LinuxGuest.MEMORY_MIB, GuestEnd.PANIC),
+            new BootCase("direct", Protocol.LINUX, 8192, GuestShutdown.POWER_BUTTON),
+            new BootCase("pvh", Protocol.PVH, LinuxGuest.MEMORY_MIB, GuestShutdown.REBOOT),
+            new BootCase("elf64", Protocol.ELF64, LinuxGuest.MEMORY_MIB, GuestShutdown.PANIC),
             new ConsolesCase(),
             new DevicesCase(),
             new RootCase(),

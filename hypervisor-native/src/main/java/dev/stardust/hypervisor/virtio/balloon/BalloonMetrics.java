@@ -30,7 +30,7 @@ final class BalloonMetrics {
     }
 
     /** Counts figures that the driver told of its memory. */
-    void toldStatistics() {
+    void statisticsReceived() {
         statistics.increment();
     }
 

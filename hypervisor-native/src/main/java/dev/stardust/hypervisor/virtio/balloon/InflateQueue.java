@@ -11,7 +11,7 @@ import org.agrona.concurrent.UnsafeBuffer;
  * Processes the balloon's inflate queue (virtio 1.2, section 5.5.6). A request is an unordered array of 32-bit numbers
  * of 4 KiB pages. Each batch is sorted, so that adjacent pages are returned to the host together.
  */
-final class InflateQueue extends GivenPages {
+final class InflateQueue extends PageReleaseQueue {
     /** As many as Linux puts into a request. */
     static final int BATCH = 256;
 

@@ -7,7 +7,7 @@ import dev.stardust.hypervisor.virtio.DescriptorChain;
  * Processes the balloon's free page reporting queue (virtio 1.2, section 5.5.6.7). The writable buffers of a request
  * are the free pages, which are returned to the host.
  */
-final class ReportQueue extends GivenPages {
+final class ReportQueue extends PageReleaseQueue {
     /** A longer buffer is given back in parts that end at multiples of this. */
     static final long PART_BYTES = 4 << 20;
 

@@ -66,7 +66,7 @@ final class StatsQueue {
         if (!read) {
             take(buffer);
             read = true;
-            metrics.toldStatistics();
+            metrics.statisticsReceived();
         }
         if (!asked) {
             requests.undo(1);

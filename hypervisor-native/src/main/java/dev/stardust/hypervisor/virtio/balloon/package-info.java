@@ -1,2 +1,6 @@
-/** The virtio memory balloon device, through which a guest returns memory to the host. */
+/**
+ * The virtio memory balloon device, through which a guest returns memory to the host.
+ *
+ * <p>Internal: not part of the supported API.
+ */
 package dev.stardust.hypervisor.virtio.balloon;

@@ -55,7 +55,7 @@ public final class BlockDevice implements VirtioDevice {
     private final BlockMetrics metrics = new BlockMetrics();
     private final LongSupplier clockNs;
     private final RateLimiter limiter;
-    private final SpaceWaits spaceWaits;
+    private final BlockedQueues spaceWaits;
 
     /** One timer per queue, which fires when the queue's next request should be retried. */
     private final TimerFd[] timers;
@@ -86,7 +86,7 @@ public final class BlockDevice implements VirtioDevice {
         serial.putBytes(0, settings.serial().getBytes(StandardCharsets.US_ASCII));
         request = new BlockRequest(backend, config, settings.readOnly(), serial);
         limiter = new RateLimiter(settings.limit(), clockNs);
-        spaceWaits = new SpaceWaits(settings.queues(), space, clockNs);
+        spaceWaits = new BlockedQueues(settings.queues(), space, clockNs);
         timers = Stream.generate(TimerFd::new).limit(settings.queues()).toArray(TimerFd[]::new);
     }
 
@@ -153,7 +153,7 @@ public final class BlockDevice implements VirtioDevice {
     public void reset() {
         config.setWriteBack(true);
         for (int queue = 0; queue < timers.length; queue++) {
-            spaceWaits.over(queue);
+            spaceWaits.unblock(queue);
         }
     }
 
@@ -187,7 +187,7 @@ public final class BlockDevice implements VirtioDevice {
 
     @Override
     public void serve(int queue, DeviceQueue requests) {
-        if (spaceWaits.rests(queue)) {
+        if (spaceWaits.isBackingOff(queue)) {
             return; // The queue's timer triggers the retry.
         }
         for (DescriptorChain chain = requests.next(); chain != null; chain = requests.next()) {
@@ -205,10 +205,10 @@ public final class BlockDevice implements VirtioDevice {
                 status = execute();
             } catch (BackendWaitException e) {
                 requests.undo(1);
-                timers[queue].set(spaceWaits.later(queue, e));
+                timers[queue].set(spaceWaits.scheduleRetry(queue, e));
                 return;
             }
-            spaceWaits.over(queue);
+            spaceWaits.unblock(queue);
             request.answer(status);
             requests.used(chain, request.writtenBytes());
             requests.publish();

@@ -53,7 +53,7 @@ final class ControlHandler {
     void serve(DeviceQueue queue) {
         for (DescriptorChain chain = queue.next(); chain != null; chain = queue.next()) {
             long bytes = chain.readableBytes();
-            ack.putByte(0, (byte) (bytes >= DATA && bytes <= MAX_BYTES && obey(chain, (int) bytes) ? OK : ERROR));
+            ack.putByte(0, (byte) (bytes >= DATA && bytes <= MAX_BYTES && execute(chain, (int) bytes) ? OK : ERROR));
             queue.used(chain, chain.writeFirst(ack, 1));
             queue.publish();
             if (queue.turnIsOver()) {
@@ -62,7 +62,7 @@ final class ControlHandler {
         }
     }
 
-    private boolean obey(DescriptorChain chain, int bytes) {
+    private boolean execute(DescriptorChain chain, int bytes) {
         chain.readFirst(command, bytes);
         int dataBytes = bytes - DATA;
         int what = command.getByte(1) & 0xff;

@@ -18,7 +18,7 @@ import java.util.function.LongSupplier;
 public final class NetDevice implements VirtioDevice, AutoCloseable {
     static final int DEVICE_ID = 1;
     static final int QUEUE_SIZE = 256;
-    private static final long MOST_QUIET_NS = TimeUnit.SECONDS.toNanos(20);
+    private static final long CLONE_MUTE_TIMEOUT_NS = TimeUnit.SECONDS.toNanos(20);
     static final int RECEIVE = 0;
     static final int TRANSMIT = 1;
     static final int CONTROL = 2;
@@ -45,7 +45,7 @@ public final class NetDevice implements VirtioDevice, AutoCloseable {
     private final ControlHandler control;
     private DeviceHost host;
     private boolean restored;
-    private boolean announceUntold;
+    private boolean announcePending;
     private final LongSupplier clockNs;
     private boolean ofCopy;
     private long restoredNs;
@@ -62,7 +62,7 @@ public final class NetDevice implements VirtioDevice, AutoCloseable {
         config = new NetConfig(initialMac, settings.mtu());
         receiveLimit = new FrameLimit(settings.receiveLimit(), clockNs);
         transmitLimit = new FrameLimit(settings.transmitLimit(), clockNs);
-        BackendTrouble trouble = new BackendTrouble(settings.macText());
+        BackendErrorLog trouble = new BackendErrorLog(settings.macText());
         receiver = new ReceiveHandler(backend, receiveLimit, metrics.receive, trouble);
         transmitter = new TransmitHandler(backend, transmitLimit, metrics.transmit, trouble, QUEUE_SIZE);
         control = new ControlHandler(config);
@@ -139,7 +139,7 @@ public final class NetDevice implements VirtioDevice, AutoCloseable {
         control.activate(features);
         if (restored && (features & NetFeatures.GUEST_ANNOUNCE) != 0) {
             config.setStatus(NetConfig.STATUS_ANNOUNCE, true);
-            announceUntold = true;
+            announcePending = true;
         }
         restored = false;
     }
@@ -151,20 +151,20 @@ public final class NetDevice implements VirtioDevice, AutoCloseable {
         config.setMac(initialMac);
         config.setStatus(NetConfig.STATUS_ANNOUNCE, false);
         restored = false;
-        announceUntold = false;
+        announcePending = false;
     }
 
     @Override
     public void serve(int queue, DeviceQueue requests) {
-        if (announceUntold) {
+        if (announcePending) {
             // The driver can be interrupted only now that the transport is fully restored.
-            announceUntold = false;
+            announcePending = false;
             host.configChanged();
         }
         boolean connected = config.has(NetConfig.STATUS_LINK_UP);
         switch (queue) {
             case RECEIVE -> receiver.serve(requests, connected);
-            case TRANSMIT -> transmitter.serve(requests, connected && !isUnnamedCopy());
+            case TRANSMIT -> transmitter.serve(requests, connected && !isCloneAwaitingMac());
             default -> control.serve(requests);
         }
     }
@@ -196,8 +196,10 @@ public final class NetDevice implements VirtioDevice, AutoCloseable {
         ofCopy = true;
     }
 
-    private boolean isUnnamedCopy() {
-        ofCopy = ofCopy && !Arrays.equals(config.mac(), initialMac) && clockNs.getAsLong() - restoredNs < MOST_QUIET_NS;
+    private boolean isCloneAwaitingMac() {
+        ofCopy = ofCopy
+                && !Arrays.equals(config.mac(), initialMac)
+                && clockNs.getAsLong() - restoredNs < CLONE_MUTE_TIMEOUT_NS;
         return ofCopy;
     }
 

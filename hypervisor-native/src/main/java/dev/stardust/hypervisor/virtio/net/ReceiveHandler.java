@@ -19,7 +19,7 @@ final class ReceiveHandler {
     private final NetBackend backend;
     private final FrameLimit limit;
     private final NetMetrics.Direction metrics;
-    private final BackendTrouble trouble;
+    private final BackendErrorLog trouble;
     private final ByteBuffer frameBytes = ByteBuffer.allocateDirect(CAPACITY);
     private final UnsafeBuffer frame = new UnsafeBuffer(frameBytes);
     private long features;
@@ -27,7 +27,7 @@ final class ReceiveHandler {
     /** Bytes of the frame that was read and is not delivered, header included; 0 if there is none. */
     private int held;
 
-    ReceiveHandler(NetBackend backend, FrameLimit limit, NetMetrics.Direction metrics, BackendTrouble trouble) {
+    ReceiveHandler(NetBackend backend, FrameLimit limit, NetMetrics.Direction metrics, BackendErrorLog trouble) {
         this.backend = backend;
         this.limit = limit;
         this.metrics = metrics;

@@ -18,7 +18,7 @@ final class TransmitHandler {
     private final NetBackend backend;
     private final FrameLimit limit;
     private final NetMetrics.Direction metrics;
-    private final BackendTrouble trouble;
+    private final BackendErrorLog trouble;
     private final ByteBuffer headerBytes = ByteBuffer.allocateDirect(NetBackend.HEADER_BYTES);
     private final UnsafeBuffer header = new UnsafeBuffer(headerBytes);
     private final ByteBuffer vectors;
@@ -33,7 +33,7 @@ final class TransmitHandler {
             NetBackend backend,
             FrameLimit limit,
             NetMetrics.Direction metrics,
-            BackendTrouble trouble,
+            BackendErrorLog trouble,
             int maxBuffers) {
         this.backend = backend;
         this.limit = limit;
@@ -60,7 +60,7 @@ final class TransmitHandler {
     void serve(DeviceQueue queue, boolean connected) {
         backend.finishWrites();
         for (DescriptorChain chain = queue.next(); chain != null; chain = queue.next()) {
-            if (!connected || !isSound(chain)) {
+            if (!connected || !isValid(chain)) {
                 metrics.dropped();
             } else if (!send(chain)) {
                 queue.undo(1);
@@ -74,7 +74,7 @@ final class TransmitHandler {
         }
     }
 
-    private boolean isSound(DescriptorChain chain) {
+    private boolean isValid(DescriptorChain chain) {
         long bytes = chain.readableBytes();
         if (bytes < MIN_BYTES || bytes > NetBackend.MAX_BYTES) {
             return false;

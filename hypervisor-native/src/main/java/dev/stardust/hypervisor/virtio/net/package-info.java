@@ -1,2 +1,6 @@
-/** The virtio network device (virtio-net), with backends for TAP interfaces and passt. */
+/**
+ * The virtio network device (virtio-net), with backends for TAP interfaces and passt.
+ *
+ * <p>Internal: not part of the supported API.
+ */
 package dev.stardust.hypervisor.virtio.net;

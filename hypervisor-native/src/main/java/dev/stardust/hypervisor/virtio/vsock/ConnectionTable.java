@@ -49,7 +49,7 @@ final class ConnectionTable implements AutoCloseable {
         return places.length - freeCount;
     }
 
-    /** Takes a free slot. The connection can be looked up by its ports after {@link #name}. */
+    /** Takes a free slot. The connection can be looked up by its ports after {@link #register}. */
     VsockConnection take() {
         int place = free[--freeCount];
         if (places[place] == null) {
@@ -59,12 +59,12 @@ final class ConnectionTable implements AutoCloseable {
     }
 
     /** Registers a connection under its ports. */
-    void name(VsockConnection connection) {
+    void register(VsockConnection connection) {
         byPorts.put(key(connection.hostPort(), connection.guestPort()), connection);
     }
 
     /** Unregisters a connection, so that its ports can be reused. */
-    void unname(VsockConnection connection) {
+    void unregister(VsockConnection connection) {
         long key = key(connection.hostPort(), connection.guestPort());
         if (byPorts.get(key) == connection) {
             byPorts.remove(key);
@@ -83,7 +83,7 @@ final class ConnectionTable implements AutoCloseable {
 
     /** Closes a connection's socket and gives its place back. */
     void free(VsockConnection connection) {
-        unname(connection);
+        unregister(connection);
         connection.free();
         free[freeCount++] = connection.place();
     }

@@ -79,7 +79,7 @@ final class HostSockets implements AutoCloseable {
                 mayAccept = true;
             } else {
                 // The slot may have been reused since the event. That causes only a spurious check.
-                happened(table.at((int) epoll.token(i)), epoll.conditions(i));
+                handleEvent(table.at((int) epoll.token(i)), epoll.conditions(i));
             }
         }
         for (int i = 0; i < ACCEPTS_AT_ONCE && mayAccept; i++) {
@@ -105,7 +105,7 @@ final class HostSockets implements AutoCloseable {
         }
     }
 
-    private void happened(VsockConnection connection, int conditions) {
+    private void handleEvent(VsockConnection connection, int conditions) {
         boolean gone = (conditions & (Epoll.HUP | Epoll.ERR)) != 0;
         if (gone || (conditions & (Epoll.IN | Epoll.RDHUP)) != 0) {
             connection.noteReadable(gone);
@@ -133,7 +133,7 @@ final class HostSockets implements AutoCloseable {
     }
 
     /** Confirms to a host program that the guest accepted. Returns false if that fails. */
-    boolean welcome(VsockConnection connection) {
+    boolean confirmConnection(VsockConnection connection) {
         String text = "OK " + Integer.toUnsignedString(connection.hostPort()) + "\n";
         int length = answer.putStringWithoutLengthAscii(0, text);
         connection.opened();
@@ -152,7 +152,7 @@ final class HostSockets implements AutoCloseable {
             UnixSocket.receive(connection.fd(), line.addressOffset(), ConnectLine.length(parsed));
             int guestPort = ConnectLine.port(parsed);
             connection.request(freeHostPort(guestPort), guestPort);
-            table.name(connection);
+            table.register(connection);
         }
     }
 

@@ -77,7 +77,7 @@ final class Transmitter {
         VsockConnection connection = table.take();
         connection.accept(fd, header.dstPort(), header.srcPort());
         connection.guestCredit(header.bufAlloc(), header.fwdCnt());
-        table.name(connection);
+        table.register(connection);
         host.watch(connection);
         metrics.opened.increment();
         table.queue(connection);
@@ -86,7 +86,7 @@ final class Transmitter {
     private void answered(VsockConnection connection) {
         switch (header.op()) {
             case PacketHeader.RESPONSE -> {
-                if (host.welcome(connection)) {
+                if (host.confirmConnection(connection)) {
                     metrics.opened.increment();
                 } else {
                     reset(connection);
@@ -130,7 +130,7 @@ final class Transmitter {
     private void shutdown(VsockConnection connection) {
         connection.guestEnds(header.flags());
         if (connection.guestEnded(PacketHeader.NEITHER)) {
-            table.unname(connection);
+            table.unregister(connection);
             connection.drain();
             refuse();
             if (connection.isDrained()) {

@@ -273,13 +273,13 @@ final class VsockConnection {
             skip -= skipped;
             left -= part;
             if (part > 0) {
-                hand(chain.memory().checkedAddress(chain.address(i) + skipped, part), part);
+                forwardToHost(chain.memory().checkedAddress(chain.address(i) + skipped, part), part);
             }
         }
     }
 
     /** Sends data to the host program, and buffers what the socket does not accept. */
-    private void hand(long address, int length) {
+    private void forwardToHost(long address, int length) {
         int done = 0;
         if (toHost.size() == 0 && !hostEnded(PacketHeader.NO_RECEIVE)) {
             done = taken(UnixSocket.send(fd, address, length));

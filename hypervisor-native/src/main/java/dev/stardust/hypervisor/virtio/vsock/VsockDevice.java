@@ -49,7 +49,7 @@ public final class VsockDevice implements VirtioDevice, AutoCloseable {
     private DeviceHost transport;
 
     /** Whether the transport reset event is still pending. The guest receives nothing else before it. */
-    private boolean resetUntold;
+    private boolean resetEventPending;
 
     private boolean closed;
 
@@ -138,7 +138,7 @@ public final class VsockDevice implements VirtioDevice, AutoCloseable {
     public void reset() {
         table.clear();
         resets.clear();
-        resetUntold = false;
+        resetEventPending = false;
     }
 
     @Override
@@ -146,7 +146,7 @@ public final class VsockDevice implements VirtioDevice, AutoCloseable {
         switch (queue) {
             case RECEIVE_QUEUE -> receive(requests);
             case TRANSMIT_QUEUE -> transmit(requests);
-            default -> tell(requests);
+            default -> sendResetEvent(requests);
         }
     }
 
@@ -154,7 +154,7 @@ public final class VsockDevice implements VirtioDevice, AutoCloseable {
         if (!host.poll()) {
             transport.wake(RECEIVE_QUEUE);
         }
-        if (resetUntold) {
+        if (resetEventPending) {
             return;
         }
         boolean wasFull = resets.isFull();
@@ -171,12 +171,12 @@ public final class VsockDevice implements VirtioDevice, AutoCloseable {
         }
     }
 
-    private void tell(DeviceQueue buffers) {
-        DescriptorChain chain = resetUntold ? buffers.next() : null;
+    private void sendResetEvent(DeviceQueue buffers) {
+        DescriptorChain chain = resetEventPending ? buffers.next() : null;
         if (chain != null) {
             buffers.used(chain, chain.writeFirst(event, EVENT_SIZE));
             buffers.publish();
-            resetUntold = false;
+            resetEventPending = false;
             transport.wake(RECEIVE_QUEUE);
         }
     }
@@ -193,7 +193,7 @@ public final class VsockDevice implements VirtioDevice, AutoCloseable {
             throw new IllegalArgumentException(
                     "the saved state of a vsock device must be empty, but has " + state.length + " bytes");
         }
-        resetUntold = true;
+        resetEventPending = true;
     }
 
     @Override

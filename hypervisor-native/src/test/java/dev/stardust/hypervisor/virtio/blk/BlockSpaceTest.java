@@ -26,7 +26,7 @@ class BlockSpaceTest {
     }
 
     private void secondPasses() {
-        guest.nowNs += SpaceWaits.RETRY_NS;
+        guest.nowNs += BlockedQueues.RETRY_NS;
     }
 
     @Test
@@ -78,7 +78,7 @@ class BlockSpaceTest {
 
     @Test
     void pendingReadIsRetriedQuicklyAndReportedOnlyWhenSlow() {
-        long usualNs = 2 * SpaceWaits.RETRY_NS;
+        long usualNs = 2 * BlockedQueues.RETRY_NS;
         guest.disk.failWith(new BackendWaitException("waiting for a host", usualNs, new IOException("not here yet")));
         assertEquals(UNANSWERED, guest.request(T_IN, 0, 512));
         guest.nowNs += 1_000_000;

@@ -5,13 +5,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Logs network backend errors and suppresses repeats of the same error, so that a guest cannot flood the log. */
-final class BackendTrouble {
-    private static final Logger LOG = LoggerFactory.getLogger(BackendTrouble.class);
+final class BackendErrorLog {
+    private static final Logger LOG = LoggerFactory.getLogger(BackendErrorLog.class);
 
     private final String mac;
     private int lastErrno;
 
-    BackendTrouble(String mac) {
+    BackendErrorLog(String mac) {
         this.mac = mac;
     }
 

@@ -7,27 +7,27 @@ import java.util.function.LongSupplier;
  * Tracks which queues of a disk are blocked on a request that the backend cannot serve yet, and when to retry each.
  * Guest notifications do not cause earlier retries. Guarded by the lock of the disk's transport.
  */
-final class SpaceWaits {
+final class BlockedQueues {
     static final long RETRY_NS = TimeUnit.SECONDS.toNanos(1);
 
     private final SpaceWatch watch;
     private final LongSupplier clockNs;
     private final boolean[] waits;
-    private final boolean[] told;
+    private final boolean[] reported;
     private final long[] sinceNs;
     private final long[] retryNs;
 
-    SpaceWaits(int queues, SpaceWatch watch, LongSupplier clockNs) {
+    BlockedQueues(int queues, SpaceWatch watch, LongSupplier clockNs) {
         this.watch = watch;
         this.clockNs = clockNs;
         waits = new boolean[queues];
-        told = new boolean[queues];
+        reported = new boolean[queues];
         sinceNs = new long[queues];
         retryNs = new long[queues];
     }
 
     /** Returns whether the queue is blocked and its retry is not due yet. */
-    boolean rests(int queue) {
+    boolean isBackingOff(int queue) {
         return waits[queue] && retryNs[queue] - clockNs.getAsLong() > 0;
     }
 
@@ -37,15 +37,15 @@ final class SpaceWaits {
     }
 
     /** Records that the queue's next request is blocked. Returns the retry delay in nanoseconds. */
-    long later(int queue, BackendWaitException why) {
+    long scheduleRetry(int queue, BackendWaitException why) {
         long nowNs = clockNs.getAsLong();
         if (!waits[queue]) {
             waits[queue] = true;
             sinceNs[queue] = nowNs;
         }
         long waitedNs = nowNs - sinceNs[queue];
-        if (!told[queue] && !why.isUsual(waitedNs)) {
-            told[queue] = true;
+        if (!reported[queue] && !why.isUsual(waitedNs)) {
+            reported[queue] = true;
             watch.begins(why.waitsFor());
         }
         long restNs = why.retryNs(waitedNs, RETRY_NS);
@@ -54,10 +54,10 @@ final class SpaceWaits {
     }
 
     /** Records that the queue's next request was completed or cancelled. */
-    void over(int queue) {
+    void unblock(int queue) {
         waits[queue] = false;
-        if (told[queue]) {
-            told[queue] = false;
+        if (reported[queue]) {
+            reported[queue] = false;
             watch.ends();
         }
     }

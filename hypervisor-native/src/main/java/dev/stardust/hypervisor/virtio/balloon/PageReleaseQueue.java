@@ -8,7 +8,7 @@ import dev.stardust.hypervisor.virtio.DeviceQueue;
  * it is processed range by range, over several batches if necessary. The driver must not use the pages until the
  * request completes, so restarting a request is safe.
  */
-abstract class GivenPages {
+abstract class PageReleaseQueue {
     /** Processes the next range of the current request. Returns false if none is left. */
     abstract boolean step(DescriptorChain request);
 

@@ -8,4 +8,4 @@ package dev.stardust.hypervisor.nbd;
  * @param structured whether data is sent in structured replies
  * @param allocation whether the client may query the allocation status
  */
-record Agreed(NbdExport export, long sizeBytes, boolean structured, boolean allocation) {}
+record NegotiatedExport(NbdExport export, long sizeBytes, boolean structured, boolean allocation) {}

@@ -6,7 +6,7 @@ import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 
 /** The ways in which a Linux guest can stop. The VMM must report the correct reason for each. */
-enum GuestEnd {
+enum GuestShutdown {
     /** The host presses the power button, and the guest shuts down. An input event is 24 bytes long. */
     POWER_BUTTON(
             """
@@ -37,7 +37,7 @@ enum GuestEnd {
     private final Phase phase;
     private final String reason;
 
-    GuestEnd(String commands, Phase phase, String reason) {
+    GuestShutdown(String commands, Phase phase, String reason) {
         this.commands = commands;
         this.phase = phase;
         this.reason = reason;
