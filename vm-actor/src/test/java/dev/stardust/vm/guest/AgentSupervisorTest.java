@@ -152,7 +152,7 @@ class AgentSupervisorTest {
             connect(care, nowMs);
             care.workloadStatus(status(State.NONE, 0), nowMs);
             assertEquals(
-                    List.of(new Exit("cannot start the command: why", pair[1], pair[0])),
+                    List.of(new Exit(pair[1] == 125 ? "cannot start the command: why" : "why", pair[1], pair[0])),
                     care.workloadNotStarted("why", pair[0], nowMs));
         }
     }

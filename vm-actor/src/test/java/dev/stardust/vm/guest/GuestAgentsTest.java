@@ -157,7 +157,7 @@ public class GuestAgentsTest {
             agent.refuse(2);
             var waiting = guests.agents().agent("web", true, 20_000).toCompletableFuture();
             guests.agents().vmRunning("web", spec(workload(Map.of(), null)), GuestAddresses.NONE);
-            assertEquals("127 cannot start the command: refused", next(ends));
+            assertEquals("127 refused", next(ends));
             ExecutionException told =
                     assertThrows(ExecutionException.class, () -> waiting.get(LIMIT_S, TimeUnit.SECONDS));
             assertEquals(127, ((CommandException) told.getCause()).code());
