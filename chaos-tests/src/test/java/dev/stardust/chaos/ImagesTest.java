@@ -81,7 +81,9 @@ class ImagesTest {
     void buildingBusyboxAlsoImportsTheDefaultKernel() throws Exception {
         assertEquals("[ ]\n", cli.run("kernel", "ls", "-o", "json").ok().out());
         Answer built = cli.run("image", "build", "busybox").ok();
-        assertTrue(built.out().contains("busybox: boots with debian-cloud, agent\n"), built::toString);
+        assertTrue(
+                built.out().contains("busybox: boots with kernel debian-cloud and the guest agent as init\n"),
+                built::toString);
         JsonNode kernel = cli.run("kernel", "ls", "-o", "json").json().path(0);
         assertEquals("debian-cloud", kernel.path("name").asText());
         assertEquals(newest.version(), kernel.path("version").asText());
@@ -145,7 +147,10 @@ class ImagesTest {
 
         Answer imported = cli.run("image", "import", cow.toString()).ok();
         String start = "own " + newest.version() + " + /sbin/init";
-        assertTrue(imported.out().contains("cloud: boots with " + start + "\n"), imported::toString);
+        assertTrue(
+                imported.out()
+                        .contains("cloud: boots with its own kernel " + newest.version() + " and /sbin/init as init\n"),
+                imported::toString);
         JsonNode boot = boot("cloud");
         assertEquals("PARTUUID=" + GptDisk.PARTITION, boot.path("root").asText());
         assertEquals("ext4", boot.path("rootType").asText());
@@ -176,7 +181,8 @@ class ImagesTest {
         Answer asked = cli.run("image", "import", "--boot", "--name", "asked", raw.toString())
                 .ok();
         assertTrue(
-                asked.out().contains("boots with default, agent") && asked.out().contains("currently debian-cloud"),
+                asked.out().contains("boots with the default kernel and the guest agent as init")
+                        && asked.out().contains("currently debian-cloud"),
                 asked::toString);
         cli.run("image", "import", "--name", "chosen", "--kernel", "debian-cloud", "--init", "/bin/sh", raw.toString())
                 .ok();

@@ -47,7 +47,7 @@ class MigrationKillTest {
         System.out.println("copying takes " + calmMs + " ms without a kill");
         assertTrue(
                 Files.readString(cluster.members().get(1).data().resolve("node.log"))
-                        .contains("COMMITTING while the guest is already running"),
+                        .contains("COMMITTING: the guest is already running"),
                 "the guest was not handed over");
     }
 

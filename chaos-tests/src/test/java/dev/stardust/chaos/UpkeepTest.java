@@ -389,7 +389,7 @@ class UpkeepTest {
                 .ok();
         Member frozen = cluster.nodes().member("node-3");
         operator.awaitFailoverReady("web");
-        assertTrue(operator.out("explain pet").contains("it does not fail over: it has no restart policy"));
+        assertTrue(operator.out("explain pet").contains("it does not fail over: its restart policy is 'never'"));
         ProcessHandle guarded = ProcessHandle.of(Long.parseLong(operator.of("web", "workerPid")))
                 .orElseThrow();
         String other = operator.of("pet", "workerPid");
@@ -473,7 +473,7 @@ class UpkeepTest {
         assertTrue(
                 events.matches(
                         "(?s).*by plan " + id
-                                + " begins, by .* is done: 3 new.*deploy of file.yaml failed: app-.: it exited.*rollback to 2 is done.*"),
+                                + " started, by .* finished: 3 new.*deploy of file.yaml failed: app-.: it exited.*rollback to 2 finished.*"),
                 events);
         operator.out("deployment quota shop --memory 100MiB");
         operator.with("deploy", file("shop", "", apart + IDLE, "name: more")).refused(6, "would exceed its quota");

@@ -493,7 +493,8 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     }
 
     private void report(Run run, Effect.Report report) {
-        getContext().getLog().info("VM {}: migration {} {}", run.vm, report.phase(), report.detail());
+        String detail = report.detail() == null || report.detail().isEmpty() ? "" : ": " + report.detail();
+        getContext().getLog().info("VM {}: migration {}{}", run.vm, report.phase(), detail);
         if (run.source) {
             progress.phase(run.attempt, report);
             if (report.phase() == MigrationPhase.DISCARDING) {

@@ -265,7 +265,7 @@ public final class MigrationTargetCore extends MigrationCore {
             if (runs) {
                 tell(attempt.source(), new PeerMessage.Beat(attempt, MigrationPhase.RESUMING));
             }
-            enter(MigrationPhase.COMMITTING, runs ? "while the guest is already running" : "");
+            enter(MigrationPhase.COMMITTING, runs ? "the guest is already running" : "");
             commit();
         } else if (done instanceof Withdraw && result instanceof WorkerResult.HandedOver handed) {
             withdrawn(handed.yes());

@@ -22,6 +22,16 @@ final class BootText {
         return own.isObject() ? "own " + text(own, "version") + " + " + init : kernel(boot) + ", " + init;
     }
 
+    /** Returns the kernel and init of a bootable image in words, to follow "boots with". */
+    static String phrase(JsonNode boot) {
+        JsonNode own = boot.path("own");
+        String kernel = own.isObject()
+                ? "its own kernel " + text(own, "version")
+                : boot.hasNonNull("kernel") ? "kernel " + kernel(boot) : "the default kernel";
+        String init = text(boot, "init");
+        return kernel + " and " + (init.equals("agent") ? "the guest agent" : init) + " as init";
+    }
+
     private static String kernel(JsonNode boot) {
         return boot.hasNonNull("kernel") ? text(boot, "kernel") : "default";
     }

@@ -137,7 +137,8 @@ final class BundleRun {
                 : checked.known() == null
                         ? "signed by " + checked.signer() + ", a key that the node does not trust"
                         : "signed by " + Printable.of(checked.known());
-        CliContext.current().err().println("stardust: " + file + ": " + by);
+        boolean trusted = checked.signer() != null && checked.known() != null;
+        CliContext.current().err().println("stardust: " + (trusted ? "" : "warning: ") + file + ": " + by);
         checked.notes()
                 .forEach(note -> CliContext.current().err().println("stardust: " + file + ": " + Printable.of(note)));
         CliContext.current().err().flush();

@@ -42,7 +42,7 @@ final class ImageImport {
                 Units.bytes(imported.path("storedBytes").asLong()),
                 imported.path("sha256").asText().replaceFirst("^(?=.)", ", sha256 "));
         if (imported.path("boot").isObject()) {
-            out.printf("%s: boots with %s%n", name, BootText.of(imported.path("boot")));
+            out.printf("%s: boots with %s%n", name, BootText.phrase(imported.path("boot")));
         }
         for (JsonNode note : imported.path("notes")) {
             out.printf("%s: %s%n", name, Printable.of(note.asText()));

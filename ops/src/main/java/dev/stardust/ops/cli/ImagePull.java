@@ -60,9 +60,9 @@ final class ImagePull {
         if (!sought.told()) {
             throw new CliException(
                     CliException.NOT_FOUND,
-                    "there is no image " + word
-                            + " in the cluster (see 'stardust image ls'). Pull it with 'stardust pull "
-                            + sought.reference() + "'" + sought.hint());
+                    "there is no image " + word + " in the cluster (see 'stardust image ls')"
+                            + (sought.hint().isEmpty() ? ". Pull" : sought.hint() + " Otherwise, pull")
+                            + " it with 'stardust pull " + sought.reference() + "'");
         }
         err.println(
                 "stardust: image " + sought.reference() + " is not in the cluster yet; pulling it as " + sought.name());

@@ -90,7 +90,8 @@ final class ImageRun {
         }
         throw new CliException(
                 CliException.CONFLICT,
-                "VM " + name + " already exists: remove it with 'stardust rm " + name + "' or choose another --name");
+                "VM " + name + " already exists: choose another --name, or remove it with 'stardust rm " + name
+                        + "' (add --force if it is running)");
     }
 
     /** Opens the session before the guest boots, so that no output is missed. */

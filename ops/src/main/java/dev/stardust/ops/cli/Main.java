@@ -131,7 +131,11 @@ public final class Main {
             String typed = (command.getCommandSpec().qualifiedName() + " " + name).substring("stardust ".length());
             return Suggestions.unknownCommand(command, typed, name);
         }
-        return failure.getMessage() + System.lineSeparator() + "try: "
+        String[] examples = command.getCommandSpec().usageMessage().footer();
+        String example = examples.length == 0 || command.getParent() == null
+                ? ""
+                : "example: " + examples[0] + System.lineSeparator();
+        return failure.getMessage() + System.lineSeparator() + example + "try: "
                 + command.getCommandSpec().qualifiedName() + " --help";
     }
 

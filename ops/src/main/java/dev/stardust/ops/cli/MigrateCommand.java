@@ -134,8 +134,8 @@ final class MigrateCommand implements Callable<Integer> {
 
     private static void round(PrintWriter out, Round r, String estimate) {
         out.printf(
-                "round %-2s %7d pages sent  %10s  saved: zero %d, base %d, same %d, unchanged %d  disk blocks %d  %d ms%s%n",
-                r.isFinal() ? "end" : String.valueOf(r.round()),
+                "%-11s %7d pages sent  %10s  skipped: %d zero, %d in base, %d duplicate, %d unchanged  %d disk blocks sent  %d ms%s%n",
+                r.isFinal() ? "final round" : "round " + r.round(),
                 r.sent(),
                 Units.bytes(r.bytes()),
                 r.zero(),

@@ -26,7 +26,10 @@ final class VolumeMountOption {
     static Map<String, Object> parse(String text) {
         List<String> parts = Arrays.asList(text.split(":", -1));
         if (parts.size() < 2 || parts.get(0).isEmpty() || parts.get(1).isEmpty()) {
-            throw wrong("expected NAME:/path or ./directory:/path, optionally followed by :ro", text);
+            String hint = parts.size() == 1 && text.startsWith("/")
+                    ? ". To mount a volume there, give it a name: -v data:" + text
+                    : "";
+            throw wrong("expected NAME:/path or ./directory:/path, optionally followed by :ro" + hint, text);
         }
         boolean folder = FOLDER.matcher(parts.get(0)).matches();
         Map<String, Object> volume = new LinkedHashMap<>();

@@ -267,8 +267,10 @@ public final class Demo {
                 JsonNode r = rounds.get(shown[0]);
                 steps.print(String.format(
                         Locale.ROOT,
-                        "round %-3s %6d pages, %9s sent; saved: zero %d, base %d, dedup %d; disk blocks %d; %d ms",
-                        r.path("final").asBoolean() ? "end" : r.path("round").asText(),
+                        "%-11s %6d pages, %9s sent; skipped: %d zero, %d in base, %d duplicate; %d disk blocks; %d ms",
+                        r.path("final").asBoolean()
+                                ? "final round"
+                                : "round " + r.path("round").asText(),
                         r.path("sent").asLong(),
                         Units.bytes(r.path("bytes").asLong()),
                         r.path("zero").asLong(),

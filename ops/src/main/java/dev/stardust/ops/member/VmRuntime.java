@@ -30,6 +30,7 @@ import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.network.HostNetwork;
 import dev.stardust.vm.network.NetworkSettings;
 import dev.stardust.vm.network.ProcessRunner;
+import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.worker.WorkerLauncher;
 import dev.stardust.vm.worker.WorkerSettings;
@@ -98,11 +99,7 @@ final class VmRuntime {
         HostNetwork network = components.add(network(member.address()));
         network.recover(running);
         hypervisors = Components.await("detecting the hypervisors", probe);
-        LOG.info(
-                "guests run on: {}; KVM: {}; QEMU: {}",
-                hypervisors.usable(),
-                hypervisors.kvm().why(),
-                hypervisors.qemu().why());
+        logHypervisors(hypervisors);
         hypervisors.kvm().timeoutWarning().ifPresent(LOG::warn);
         network.keep(hypervisors.kvm().usable()); // QEMU has its own NAT.
         RingTier ringTier = storage.chunks().tier();
@@ -116,6 +113,19 @@ final class VmRuntime {
         replicas = components.add(
                 new Replicas(hostId, catalog, storage.chunks(), vmHost, saver, Member.temporary(settings)));
         storage.machineEvents().onOutbox(replicas::look);
+    }
+
+    private static void logHypervisors(Hypervisors found) {
+        String qemu = found.qemu().usable()
+                ? "QEMU is " + found.qemu().why()
+                : "QEMU is not usable: " + found.qemu().why();
+        LOG.info("usable hypervisors: {}; {}", found.usable(), qemu);
+        if (!found.kvm().linux()) {
+            String outcome = !found.qemu().usable()
+                    ? "cannot run on this host"
+                    : found.qemu().accelerator() == Accelerator.TCG ? "run on QEMU's slow emulation" : "run on QEMU";
+            LOG.info("{}, so Linux guests {}", found.kvm().why(), outcome);
+        }
     }
 
     /** Detects the hypervisors in the background. Probing KVM takes about a second, in which other components start. */

@@ -147,7 +147,7 @@ final class DeploymentRoutes {
             UnaryOperator<Resolved> adjust) {
         DeploymentSpec spec = parse(revision.file(), text, revision.counts());
         EventLog events = node.get().keepers().events();
-        events.add("deployment", spec.name(), revision.note() + " begins", by);
+        events.add("deployment", spec.name(), revision.note() + " started", by);
         return resolved(spec, spec.name(), "", null)
                 .thenApply(adjust)
                 .thenCompose(wanted -> start(spec.name(), wanted, options(spec, wanted, revision, plan, scaled), job))
@@ -156,7 +156,7 @@ final class DeploymentRoutes {
                         spec.name(),
                         revision.note()
                                 + (failure == null
-                                        ? " is done: " + counted(done)
+                                        ? " finished: " + counted(done)
                                         : " failed: " + Causes.text(failure))));
     }
 

@@ -66,6 +66,15 @@ class CliHelpTest {
     }
 
     @Test
+    void aUsageErrorShowsAnExampleBeforeTheHelpHint() {
+        CliRun run = CliRun.of("base", "rm");
+        assertEquals(CliException.USAGE, run.code(), run.err());
+        assertEquals(
+                List.of("example: stardust base rm warm", "try: stardust base rm --help"),
+                run.err().lines().skip(1).toList());
+    }
+
+    @Test
     void everyCommandOptionAndArgumentIsDescribedBySentences() {
         for (CommandSpec command : CliReference.commands()) {
             assertSentence(command.qualifiedName(), command.usageMessage().description()[0]);

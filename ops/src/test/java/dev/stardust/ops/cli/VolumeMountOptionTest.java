@@ -47,6 +47,7 @@ class VolumeMountOptionTest {
     @ParameterizedTest
     @CsvSource({
         "/srv, expected NAME:/path",
+        "/data, give it a name: -v data:/data",
         "/srv:/data:size=1GiB, does not apply to a host directory",
         "~other/x:/data, ~USER is not supported",
         ":/data, expected NAME:/path",

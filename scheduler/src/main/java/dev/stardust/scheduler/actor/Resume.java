@@ -48,7 +48,7 @@ record Resume(String deployment, String id, EventLog events, ActorRef<Scheduler.
                                             deployment,
                                             "the resumed " + entry.note()
                                                     + (failure == null
-                                                            ? " is done"
+                                                            ? " finished"
                                                             : " failed: " + Causes.text(failure)));
                                 }
                             });

@@ -73,7 +73,8 @@ final class VmSteps {
                     ErrorCode.CONFLICT,
                     "VM " + name + " already exists"
                             + (before.deployment().isEmpty() ? "" : " in deployment " + before.deployment())
-                            + ": remove it with 'stardust rm " + name + "', or choose another name");
+                            + ": choose another name, or remove it with 'stardust rm " + name
+                            + "' (add --force if it is running)");
         }
         if (isKeptByScale(before)) {
             return new Step(

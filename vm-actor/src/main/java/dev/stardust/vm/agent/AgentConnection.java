@@ -186,7 +186,8 @@ final class AgentConnection implements AutoCloseable {
 
     @Override
     public void close() {
-        end("the connection to the guest agent was closed");
+        end("the connection to the guest agent was closed: the VM may have stopped, restarted or migrated."
+                + " Check it with 'stardust ps', then run the command again");
     }
 
     private static Thread daemon(Runnable work, String name) {

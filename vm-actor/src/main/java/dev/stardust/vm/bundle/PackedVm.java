@@ -165,11 +165,15 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
 
     /** Returns a summary of the VM's size, for display. */
     public String size() {
-        return vm.memoryMib() + " MiB of memory, CPUs: " + vm.cpus().count() + ", disks: "
-                + vm.disks().size()
+        return vm.memoryMib() + " MiB of memory, " + counted(vm.cpus().count(), "CPU") + ", "
+                + counted(vm.disks().size(), "disk")
                 + (vm.extras().volumes().isEmpty()
                         ? ""
-                        : ", volumes: " + vm.extras().volumes().size());
+                        : ", " + counted(vm.extras().volumes().size(), "volume"));
+    }
+
+    private static String counted(int count, String noun) {
+        return count + " " + noun + (count == 1 ? "" : "s");
     }
 
     /** Returns the names of the secrets that the VM's command expects. */

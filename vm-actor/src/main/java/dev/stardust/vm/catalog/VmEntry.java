@@ -278,7 +278,7 @@ public record VmEntry(
     public Optional<String> boundBy() {
         Rules asked = ruled();
         if (asked.restart() == Rules.Restart.NEVER) {
-            return Optional.of("it has no restart policy");
+            return Optional.of("its restart policy is 'never'");
         }
         if (asked.from() == Rules.Origin.HOST) {
             return Optional.of("it has 'restartFrom: host'");
