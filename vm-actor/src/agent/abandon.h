@@ -2,7 +2,7 @@
 #ifndef STARDUST_ABANDON_H
 #define STARDUST_ABANDON_H
 
-/* The host came or went, or the workload ended. */
+/* Call this when the host connects or disconnects, or the main command exits. */
 void abandon_look(void);
 
 #endif

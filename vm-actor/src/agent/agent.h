@@ -16,13 +16,13 @@ enum {
     PROTOCOL_VERSION = 1,
     HEADER_BYTES = 12,
     MAX_PAYLOAD = 64 << 10,
-    /* What may be under way on a stream, each way, before the receiver gave some of it back; of a command more if both say so. */
+    /* Flow control: the unacknowledged bytes allowed per stream and direction. Both sides can agree on more for a command. */
     WINDOW_BYTES = 256 << 10,
     MAX_WINDOW_BYTES = 1 << 20,
     MAX_STREAMS = 256,
 };
 
-/* Frames. */
+/* Frame types. */
 enum {
     F_HELLO = 1,
     F_EXEC,
@@ -47,7 +47,7 @@ enum {
     F_FAILED,
 };
 
-/* Fields of frames that have some. */
+/* Field tags. */
 enum {
     T_VERSION = 1,
     T_NONCE,
@@ -82,7 +82,7 @@ enum {
     T_SAME,
 };
 
-/* What F_CALL asks for. */
+/* Operations of F_CALL. */
 enum {
     OP_METRICS = 1,
     OP_SHUT_DOWN,
@@ -101,20 +101,20 @@ enum {
     OP_SET_MACS,
 };
 
-/* A stream: what the host opened, until it has ended. Index in a table is not its number. */
+/* A stream that the host has opened. Its number is unrelated to its index in the table. */
 struct stream {
     uint32_t number;
     enum { S_FREE, S_EXEC, S_READ, S_WRITE, S_ATTACH } kind;
-    uint32_t may_send; /* bytes the host still takes */
+    uint32_t may_send; /* bytes that the agent may still send */
     uint32_t may_take; /* bytes the host may still send */
-    uint32_t window;   /* what may_send never passes */
-    uint32_t owed;     /* bytes that are dealt with, and that the host was not told of yet */
+    uint32_t window;   /* upper limit of may_send */
+    uint32_t owed;     /* consumed bytes that have not been acknowledged yet */
     void *state;
 };
 
 /* --- frame.c: frames on the connection --- */
 
-/* A frame that came in. */
+/* A received frame. */
 struct frame {
     uint8_t type;
     uint32_t stream;
@@ -123,23 +123,23 @@ struct frame {
 };
 
 void connection_begin(int fd);
-/* Reads what there is and hands on whole frames; false when the connection is over or broken. */
+/* Reads available data and dispatches complete frames. Returns false if the connection is closed or broken. */
 bool connection_read(void (*handle)(const struct frame *));
-/* Whether the host has hung up, and all that it had sent was read. */
+/* Whether the host has disconnected and all of its data has been read. */
 bool connection_is_read_out(void);
-/* Writes what waits; false when the connection is over. */
+/* Writes queued output. Returns false if the connection is closed. */
 bool connection_write(void);
 bool connection_has_output(void);
-/* Whether so much waits to be written that nobody should add to it but small answers. */
+/* Whether the output queue is so long that only small responses should be added. */
 bool connection_is_full(void);
 void send_frame(uint8_t type, uint32_t stream, const void *payload, size_t length);
-/* Where a payload of at most that length may be put, which frame_put() then sends; valid until the next call here. */
+/* Returns a buffer for a payload of up to `length` bytes, which frame_put() sends. It is valid until the next call into frame.c. */
 uint8_t *frame_room(size_t length);
 void frame_put(uint8_t type, uint32_t stream, size_t length);
-/* Writes the header of a frame there. */
+/* Writes a frame header to `at`. */
 void frame_header(uint8_t at[HEADER_BYTES], uint8_t type, uint32_t stream, size_t length);
 
-/* --- fields.c: what is in frames --- */
+/* --- fields.c: frame payloads --- */
 
 struct fields {
     uint8_t bytes[MAX_PAYLOAD];
@@ -152,13 +152,13 @@ struct field {
     uint32_t length;
 };
 
-/* The next field of a payload from *at on; 1, 0 at the end, -1 when the rest is no field. */
+/* Reads the field at *at and advances *at. Returns 1, or 0 at the end, or -1 if the payload is malformed. */
 int next_field(const struct frame *frame, size_t *at, struct field *field);
-/* The only field of that tag; false when there is none, or the payload is damaged. */
+/* Finds the field with that tag. Returns false if it is missing or the payload is malformed. */
 bool find_field(const struct frame *frame, uint16_t tag, struct field *field);
-/* Unsigned little-endian number of up to 8 bytes; otherwise what is given. */
+/* Returns a field as an unsigned little-endian number of up to 8 bytes, or `otherwise` if there is no such number. */
 uint64_t number_field(const struct frame *frame, uint16_t tag, uint64_t otherwise);
-/* As a string of its own, to be freed; NULL when it is missing or has a zero in it. */
+/* Returns a field as a string that the caller must free, or NULL if it is missing or contains a NUL. */
 char *text_field(const struct frame *frame, uint16_t tag);
 char *text_of(const struct field *field);
 void fields_begin(struct fields *fields);
@@ -173,40 +173,40 @@ struct stream *stream_open(uint32_t number);
 struct stream *stream_find(uint32_t number);
 void stream_free(struct stream *stream);
 struct stream *stream_at(size_t index);
-/* Ends it: a command is killed, a copy stops, an attached host leaves. */
+/* Closes a stream, which kills its command, stops its copy or detaches its client. */
 void stream_close(struct stream *stream);
-/* Ends all: their processes are killed, their files closed. */
+/* Closes all streams, killing their processes and closing their files. */
 void streams_close(void);
-/* Tells that what was asked for on this stream failed. */
+/* Reports to the host that the request on this stream failed. */
 void fail(uint32_t stream, int error, const char *format, ...) __attribute__((format(printf, 3, 4)));
-/* So many bytes are dealt with: tells the host at once, or with later ones if it has enough left. */
+/* Acknowledges consumed bytes. The acknowledgement is batched while the host has enough credit left. */
 void give_credit(struct stream *stream, uint32_t bytes);
 
 /* --- exec.c: commands --- */
 
 void exec_open(const struct frame *frame);
-/* Sends more of what it wrote, as far as the host takes it. */
+/* Sends more of the command's output, as far as flow control allows. */
 void exec_go_on(struct stream *stream);
 void exec_input(struct stream *stream, const uint8_t *bytes, size_t length);
 void exec_end_input(struct stream *stream);
 void exec_signal(struct stream *stream, uint32_t signal);
 void exec_resize(struct stream *stream, uint16_t columns, uint16_t rows);
 void exec_close(struct stream *stream);
-/* That process ended; whether it was one of these. */
+/* Handles a process exit. Returns whether the process was one of these commands. */
 bool exec_ended(pid_t pid, int status);
 
 /* --- copy.c: files --- */
 
 void read_open(const struct frame *frame);
 void write_open(const struct frame *frame);
-/* Sends more of a file that is read, as far as the host takes it. */
+/* Sends more of the file, as far as flow control allows. */
 void read_go_on(struct stream *stream);
 void write_data(struct stream *stream, const uint8_t *bytes, size_t length);
 void write_hole(struct stream *stream, uint64_t length);
 void write_end(struct stream *stream);
 void copy_close(struct stream *stream);
 
-/* --- system.c: the machine --- */
+/* --- system.c: guest-wide operations --- */
 
 void call(const struct frame *frame);
 

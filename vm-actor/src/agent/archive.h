@@ -12,15 +12,15 @@
 
 enum { A_ENTRY = 1, A_DATA, A_HOLE, A_END };
 
-/* Writes what is at a path to the output; the code to exit with. */
+/* Writes an archive of `path` to standard output. Returns the exit code. */
 int pack(const char *path, bool follow);
-/* Tells what is at a path, and puts there what comes by the input; the code to exit with. */
+/* Describes `path` to the host, then extracts the archive on standard input there. Returns the exit code. */
 int unpack(const char *path);
 
-/* Has bytes written as a record; HEADER_BYTES of room are before them. */
+/* Writes a record. The caller must reserve HEADER_BYTES in front of the payload. */
 bool record_write(uint8_t type, uint8_t *payload, size_t length);
 bool record_write_fields(uint8_t type, const struct fields *fields);
-/* The next record of the input; false at its end, or when that is none. */
+/* Reads the next record. Returns false at the end of the input or if the record is malformed. */
 bool record_read(struct frame *record);
 
 #endif

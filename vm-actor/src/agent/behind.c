@@ -9,7 +9,7 @@
 
 enum { NOT_EXECUTABLE = 126, NOT_FOUND = 127 };
 
-/* In the child: a session of its own, since who ends a command ends its session. */
+/* Runs in the child. It needs its own session, because killing a command kills the command's whole session. */
 static _Noreturn void become(char **command, int told) {
     setsid();
     int null = open("/dev/null", O_RDWR | O_CLOEXEC);
@@ -22,7 +22,7 @@ static _Noreturn void become(char **command, int told) {
 }
 
 int start_behind(char **command) {
-    int told[2]; /* Closes when all went well. */
+    int told[2]; /* The pipe closes without data if exec succeeds. */
     pid_t child = pipe2(told, O_CLOEXEC) == 0 ? fork() : -1;
     if (child == 0) {
         become(command, told[1]);

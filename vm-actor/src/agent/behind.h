@@ -1,7 +1,7 @@
 #ifndef STARDUST_BEHIND_H
 #define STARDUST_BEHIND_H
 
-/* Starts a command that goes on when this program has ended, without input and output; the code to exit with. */
+/* Starts a detached command without input or output, which outlives this process. Returns the exit code for this process. */
 int start_behind(char **command);
 
 #endif

@@ -32,7 +32,7 @@ static unsigned long number_of(const char *device, const char *attribute) {
     return number;
 }
 
-/* The name of the disk that a partition is of: its folder lies in the disk's. */
+/* Finds the disk that holds a partition. In sysfs, the partition's directory is inside the disk's. */
 static bool disk_of(const char *partition, char *disk, size_t length) {
     char link[PATH_BYTES];
     char target[PATH_BYTES];

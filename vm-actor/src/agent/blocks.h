@@ -5,9 +5,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* A path, or UUID=, LABEL= or PARTUUID= and a text; false while there is no such device. */
+/* Resolves a path, UUID=, LABEL= or PARTUUID= to a device. Returns false if the device does not exist yet. */
 bool block_find(const char *which, char *path, size_t length);
-/* The kind of filesystem that is on it, as mount takes it; NULL when it is none of those known here. */
+/* Returns the device's file system type as for mount(2), or NULL if it is unknown. */
 const char *block_type(const char *path);
 
 #endif

@@ -29,8 +29,8 @@ enum { FOLLOW_STEP_MS = 20, SOFT_DESCRIPTORS = 1024, HARD_DESCRIPTORS = 524288 }
 static const char beside_name[] = "/stardust-agent";
 
 /*
- * Leaves a copy of this program running as the agent. systemd ends all processes when it switches its root, and at a
- * shutdown before it has done what the agent may still be asked for, but for those whose name begins with an at sign.
+ * Starts a copy of this program as the agent. Its name starts with "@", because systemd kills all other processes when it
+ * switches root, and during a shutdown while the agent may still be needed.
  */
 static void leave_agent(int program, const char *proc) {
     char *const arguments[] = {"@stardust-agent", "--beside", (char *)proc, NULL};
@@ -43,7 +43,7 @@ static void leave_agent(int program, const char *proc) {
     }
 }
 
-/* Starts the init program of an image, which takes this process over. */
+/* Replaces this process with the image's init program. */
 static bool become(const char *program, char **arguments, char **variables) {
     arguments[0] = (char *)program;
     execve(program, arguments, variables);
@@ -58,12 +58,12 @@ static void take_name(void) {
     }
 }
 
-/* Beside the initrd of an image. */
+/* Boots with the image's own initrd. */
 static bool boot_beside(char **arguments, char **variables) {
     char number[16];
     int program = open(beside_name, O_RDONLY | O_CLOEXEC);
     mkdir("/proc", 0755);
-    /* The initrd is to find everything as it expects it: this /proc is nowhere but behind its descriptor. */
+    /* The initrd expects nothing to be mounted, so this /proc stays reachable only through its descriptor. */
     int proc = -1;
     if (mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL) == 0) {
         proc = open("/proc", O_PATH | O_DIRECTORY);
@@ -81,7 +81,7 @@ static bool boot_beside(char **arguments, char **variables) {
     return become("/init", arguments, variables);
 }
 
-/* Initrds have drivers for disks and little else; the system's udev would load ours only when it is half up. */
+/* Loads the agent's drivers early. Initrds have little more than disk drivers, and udev would load ours late in the boot. */
 static void load_drivers(void) {
     pid_t pid = fork();
     if (pid == 0) {
@@ -114,7 +114,7 @@ void boot_follow(int proc) {
     load_drivers();
 }
 
-/* What there is time for when the machine runs: modules that can wait, and the memory of the first root. */
+/* Does deferred work in a child: loads the remaining modules and frees the memory of the initramfs. */
 static void tidy_later(int first_root) {
     pid_t pid = fork();
     if (pid == 0) {
@@ -138,7 +138,7 @@ static void begin_console(void) {
     }
 }
 
-/* What the first process of a system does before others run. */
+/* Sets up the system as PID 1, before any other process runs. */
 static void begin_system(void) {
     const struct rlimit descriptors = {.rlim_cur = SOFT_DESCRIPTORS, .rlim_max = HARD_DESCRIPTORS};
     const char *host = cmdline_word("stardust.host");
@@ -148,10 +148,10 @@ static void begin_system(void) {
     identity_first_machine_id();
     mounts_of_system();
     setrlimit(RLIMIT_NOFILE, &descriptors);
-    reboot(RB_DISABLE_CAD); /* Then ctrl-alt-del is a signal. */
+    reboot(RB_DISABLE_CAD); /* Ctrl-Alt-Del now sends a signal. */
 }
 
-/* Loads the drivers and mounts the root; side by side if that is asked for. */
+/* Loads the drivers and mounts the root, in parallel if requested. */
 static bool drivers_and_root(void) {
     enum drivers wanted = cmdline_word("stardust.delayed") != NULL ? DRIVERS_NEEDED : DRIVERS_ALL;
     pid_t beside = -1;

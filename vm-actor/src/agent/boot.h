@@ -5,12 +5,13 @@
 #include <stdbool.h>
 
 /*
- * As the first process. From the initramfs of our own (/init): mounts the root and goes on there, or starts the init program
- * that the command line names. As `rdinit=/stardust-agent` beside an initrd of somebody else: starts that one's /init. An agent
- * is left running then. Returns when this process is to stay the first one and its root is there; false when it cannot.
+ * Boots the guest as PID 1. As /init of Stardust's initramfs, it mounts the root and switches to it, and starts the init
+ * program that the command line names, if any. As `rdinit=/stardust-agent` with the image's own initrd, it starts that initrd's
+ * /init. When another init takes over, an agent keeps running in the background. Returns true if this process stays PID 1 and
+ * its root is mounted, and false on failure.
  */
 bool boot(char **arguments, char **variables);
-/* As an agent that was left running: waits until the first process has its real root, and goes there. `proc` is an open /proc. */
+/* For a background agent: waits until PID 1 has switched to the real root, then switches too. `proc` is a descriptor of /proc. */
 void boot_follow(int proc);
 
 #endif

@@ -5,9 +5,9 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-/* Calls back when that child has ended. One at a time. */
+/* Calls `ended` when that child exits. Only one child can be watched at a time. */
 void child_expect(pid_t pid, void (*ended)(void));
-/* Collects those that ended; false when there are none left. */
+/* Reaps exited children. Returns false if no children are left. */
 bool children_reap(void);
 
 #endif

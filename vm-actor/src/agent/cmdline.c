@@ -21,7 +21,7 @@ void cmdline_read(int proc) {
     }
     line[length > 0 ? length : 0] = 0;
     count = 0;
-    /* As the kernel cuts it: at white space that is not between quotation marks, which are left out. */
+    /* Splits like the kernel: at white space outside quotation marks, which are removed. */
     char *to = line;
     for (char *at = line; *at != 0 && count < MAX_WORDS;) {
         while (isspace((unsigned char)*at)) {

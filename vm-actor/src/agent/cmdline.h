@@ -2,9 +2,9 @@
 #ifndef STARDUST_CMDLINE_H
 #define STARDUST_CMDLINE_H
 
-/* Reads it from an open /proc, or from where that is mounted if it is -1. */
+/* Reads the command line through a descriptor of /proc, or from the mounted /proc if `proc` is -1. */
 void cmdline_read(int proc);
-/* What is behind `name=`, "" for the bare name, NULL when it is not there; the last one counts. */
+/* Returns the value of the last `name=`, "" for the bare name, or NULL if the option is missing. */
 const char *cmdline_word(const char *name);
 
 #endif

@@ -9,12 +9,12 @@
 #include <string.h>
 #include <unistd.h>
 
-/* A longer line is cut. */
+/* Longer lines are split. */
 enum { LINE_BYTES = 4096, WAITING_BYTES = 4 * LINE_BYTES };
 
 static int console = -1;
 
-/* What is no whole line yet, of the output and of the errors. */
+/* The incomplete last lines of standard output and standard error. */
 static struct {
     uint8_t bytes[LINE_BYTES];
     size_t length;
@@ -80,7 +80,7 @@ void console_pour(void) {
         if (n <= 0 && errno != EINTR) {
             unwatch(console);
             close(console);
-            console = -1; /* Nothing can be written there: then it is left. */
+            console = -1; /* The console is not writable, so stop using it. */
         }
         done += n > 0 ? (size_t)n : 0;
     }

@@ -6,13 +6,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Writes there from now on. */
+/* Sends all further output to `path`. */
 void console_open(const char *path);
-/* Takes so many of these bytes; fewer than there are when the console is slower. */
+/* Queues output and returns how many bytes were accepted, which is fewer than `length` if the console is slow. */
 size_t console_take(bool errors, const uint8_t *bytes, size_t length);
-/* Writes also what is no whole line. */
+/* Flushes incomplete lines. */
 void console_end(void);
-/* Writes what waits, as far as it is taken. */
+/* Writes as much queued output as the console accepts. */
 void console_pour(void);
 
 #endif

@@ -17,9 +17,9 @@ enum { PIECE_BYTES = 32 << 10, MODES = 07777 };
 struct copy {
     int fd;
     off_t at;
-    off_t size;       /* of one that is read */
-    char *path;       /* of one that is written: its name in the end, */
-    char *partial;    /* and until then */
+    off_t size;       /* when reading */
+    char *path;       /* when writing: the final name */
+    char *partial;    /* when writing: the temporary name */
     mode_t mode;
 };
 
@@ -33,10 +33,10 @@ static void copy_free(struct stream *stream) {
 }
 
 void copy_close(struct stream *stream) {
-    copy_free(stream); /* What is there of a file that is written stays, to be gone on with. */
+    copy_free(stream); /* A partly written file is kept, so that the copy can resume. */
 }
 
-/* Makes a copy of a stream; NULL when there are no streams left, which was told. */
+/* Opens a stream for a copy. If no stream is free, reports that to the host and returns NULL. */
 static struct copy *copy_begin(uint32_t number, int kind, int fd) {
     struct stream *stream = stream_open(number);
     struct copy *copy = stream == NULL ? NULL : calloc(1, sizeof *copy);
@@ -190,7 +190,7 @@ void write_hole(struct stream *stream, uint64_t length) {
         return;
     }
     copy->at += (off_t)length;
-    /* So that a copy that breaks off here goes on behind the hole. */
+    /* Extends the file, so that an interrupted copy resumes after the hole. */
     if (ftruncate(copy->fd, copy->at) < 0) {
         write_failed(stream, "write");
     }

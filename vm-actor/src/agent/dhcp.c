@@ -17,7 +17,7 @@
 
 enum { SERVER_PORT = 67, CLIENT_PORT = 68, FIRST_RETRY_MS = 1000, MAX_RETRY_MS = 16000, REQUESTS = 4, RENEW_RETRY_MS = 60000 };
 
-/* SELECTING and REQUESTING have no address; RENEWING asks the server that lent it, REBINDING any. */
+/* SELECTING and REQUESTING have no address yet. RENEWING asks the server that granted the lease, and REBINDING asks any server. */
 static enum { SELECTING, REQUESTING, BOUND, RENEWING, REBINDING } state;
 
 static int fd = -1;
@@ -25,7 +25,7 @@ static int interface;
 static struct dhcp_question question;
 static struct dhcp_answer offer;
 static struct dhcp_answer lease;
-static int64_t lent_ms; /* when what we have was asked for */
+static int64_t lent_ms; /* when the current lease was requested */
 static int64_t asked_ms;
 static int64_t retry_ms;
 static int asked;
@@ -41,7 +41,8 @@ bool dhcp_has_lease(void) {
 static uint32_t random_number(void) {
     uint32_t number;
     if (getrandom(&number, sizeof number, GRND_NONBLOCK) != sizeof number) {
-        number = (uint32_t)now_ms() * 2654435761U ^ (uint32_t)question.hardware[5] << 16; /* So early there may be none. */
+        /* Early in the boot there may be no entropy. */
+        number = (uint32_t)now_ms() * 2654435761U ^ (uint32_t)question.hardware[5] << 16;
     }
     return number;
 }
@@ -56,7 +57,7 @@ static void ask(uint8_t type, uint32_t to) {
     question.type = type;
     size_t length = dhcp_write(&question, packet);
     asked_ms = now_ms();
-    /* One that cannot be sent is sent again, as one that is lost. */
+    /* A failed send is retried like a lost packet. */
     sendto(fd, packet, length, 0, (struct sockaddr *)&address, sizeof address);
 }
 
@@ -82,7 +83,7 @@ static int64_t left_ms(void) {
     return lent_ms + (int64_t)lease.seconds * 1000 - now_ms();
 }
 
-/* Half the time that is left, as the standard has it, but not all the time. */
+/* Waits half of the remaining time, as RFC 2131 specifies, but at least RENEW_RETRY_MS and never past the end. */
 static int64_t until_next_ms(int64_t end_ms) {
     int64_t half = (end_ms - now_ms()) / 2;
     return half > RENEW_RETRY_MS ? half : end_ms - now_ms() > RENEW_RETRY_MS ? RENEW_RETRY_MS : end_ms - now_ms();
@@ -123,7 +124,7 @@ static void bind_to(const struct dhcp_answer *answer) {
     timer_set(&next_step, (int64_t)lease.seconds * 500);
 }
 
-/* Nobody has answered, or the time for the next question has come. */
+/* Runs when a request has timed out or the next one is due. */
 static void go_on(void) {
     if (state == SELECTING) {
         retry_ms = retry_ms * 2 < MAX_RETRY_MS ? retry_ms * 2 : MAX_RETRY_MS;
@@ -177,7 +178,7 @@ static void readable(void *context, short events) {
     }
 }
 
-/* The interface's own name and address, by which a server knows it. */
+/* Reads the interface's name and MAC address, which identifies it to the server. */
 static bool identify(char name[IFNAMSIZ]) {
     struct ifreq request = {0};
     if (if_indextoname((unsigned int)interface, name) == NULL) {

@@ -4,10 +4,10 @@
 
 #include <stdbool.h>
 
-/* Asks for one, and goes on to as long as the machine runs; false with errno when nothing can be asked. */
+/* Requests a lease and keeps renewing it. Returns false and sets errno if it cannot send requests. */
 bool dhcp_begin(int interface);
 bool dhcp_has_lease(void);
-/* Asks as somebody new; what was lent is somebody else's. */
+/* Restarts as a new client, because the old lease belongs to the VM that was cloned. */
 bool dhcp_begin_anew(int interface);
 
 #endif

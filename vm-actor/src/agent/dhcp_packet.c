@@ -12,7 +12,7 @@ enum {
     AT_HARDWARE = 28,
     AT_COOKIE = 236,
     AT_OPTIONS = 240,
-    MIN_PACKET_BYTES = 300, /* Shorter ones are dropped by some relays. */
+    MIN_PACKET_BYTES = 300, /* Some relays drop shorter packets. */
     MIN_SECONDS = 60,
 };
 
@@ -66,7 +66,7 @@ size_t dhcp_write(const struct dhcp_question *question, uint8_t packet[DHCP_PACK
     packet[1] = ETHERNET;
     packet[2] = HARDWARE_BYTES;
     put_number(packet + 4, question->transaction);
-    packet[10] = question->own == 0 ? FLAG_BROADCAST : 0; /* Without an address nothing else gets here. */
+    packet[10] = question->own == 0 ? FLAG_BROADCAST : 0; /* Only broadcasts arrive without an address. */
     put_number(packet + AT_OWN, question->own);
     memcpy(packet + AT_HARDWARE, question->hardware, HARDWARE_BYTES);
     memcpy(packet + AT_COOKIE, cookie, sizeof cookie);
@@ -83,7 +83,7 @@ size_t dhcp_write(const struct dhcp_question *question, uint8_t packet[DHCP_PACK
     return at < MIN_PACKET_BYTES ? MIN_PACKET_BYTES : at;
 }
 
-/* Whether a machine can have it. */
+/* Whether this is a valid host address. */
 static bool is_usable(uint32_t address) {
     return address >> 24 != 0 && address >> 24 != 127 && address >> 28 < 14;
 }
@@ -93,7 +93,7 @@ static uint8_t prefix_of(uint32_t mask) {
     while (prefix < 32 && (mask >> (31 - prefix) & 1) != 0) {
         prefix++;
     }
-    return prefix < 32 && mask << prefix != 0 ? 0 : prefix; /* 0 if there are ones behind the first zero. */
+    return prefix < 32 && mask << prefix != 0 ? 0 : prefix; /* 0 if the mask is not contiguous. */
 }
 
 static void read_servers(const uint8_t *bytes, size_t length, struct address *address) {
@@ -148,7 +148,7 @@ bool dhcp_read(const uint8_t *packet, size_t length, const struct dhcp_question 
     answer->address.address = big_endian(packet + AT_YOURS);
     uint32_t address = answer->address.address;
     if (answer->address.prefix == 0) {
-        answer->address.prefix = address >> 31 == 0 ? 8 : address >> 30 == 2 ? 16 : 24; /* As of old. */
+        answer->address.prefix = address >> 31 == 0 ? 8 : address >> 30 == 2 ? 16 : 24; /* Classful default. */
     }
     answer->seconds = answer->seconds < MIN_SECONDS ? MIN_SECONDS : answer->seconds;
     return (answer->type == DHCP_OFFER || answer->type == DHCP_ACK) && is_usable(address) && is_usable(answer->server);

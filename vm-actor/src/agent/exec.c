@@ -21,7 +21,7 @@ struct exec {
     bool ended;
     int status;
     bool end_of_input;
-    /* What it has not read yet: a ring, as large as what the host may send. */
+    /* Pending input: a ring buffer as large as the flow control window. */
     uint8_t *input;
     size_t input_room;
     size_t input_at;
@@ -58,7 +58,7 @@ void exec_open(const struct frame *frame) {
         stream->window = stream->may_send = stream->may_take = window;
         send_fields(F_OPENED, stream->number, &fields);
         if (!exec->process.terminal) {
-            /* Fewer turns between it and this program; where so much is not allowed, pipes stay as they are. */
+            /* Larger pipes need fewer context switches. If the size is not allowed, the default stays. */
             fcntl(exec->process.in, F_SETPIPE_SZ, PIPE_BYTES);
             fcntl(exec->process.out, F_SETPIPE_SZ, PIPE_BYTES);
         }
@@ -70,7 +70,7 @@ void exec_open(const struct frame *frame) {
     plan_free(&plan);
 }
 
-/* Sends what the command wrote, as far as the host takes it; false at its end. */
+/* Sends the command's output as far as flow control allows. Returns false at the end of the output. */
 static bool forward(struct exec *exec, int fd, uint8_t type) {
     while (exec->stream->may_send > 0 && !connection_is_full()) {
         size_t room = exec->stream->may_send < MAX_PAYLOAD ? exec->stream->may_send : MAX_PAYLOAD;
@@ -79,11 +79,11 @@ static bool forward(struct exec *exec, int fd, uint8_t type) {
             continue;
         }
         if (n < 0 && errno == EAGAIN) {
-            /* Whoever else holds it open is none of the host's concern once the command has ended. */
+            /* Once the command has exited, do not wait for other processes that hold the pipe open. */
             return !exec->ended;
         }
         if (n <= 0) {
-            return false; /* A terminal that nobody has open says EIO. */
+            return false; /* A closed terminal returns EIO. */
         }
         exec->stream->may_send -= (uint32_t)n;
         frame_put(type, exec->stream->number, (size_t)n);
@@ -166,7 +166,7 @@ void exec_go_on(struct stream *stream) {
 
 void exec_input(struct stream *stream, const uint8_t *bytes, size_t length) {
     struct exec *exec = stream->state;
-    /* No more than the credit that was given, so that there is room. */
+    /* The data fits, because the host may not exceed its credit. */
     size_t at = (exec->input_at + exec->input_length) % exec->input_room;
     size_t piece = length < exec->input_room - at ? length : exec->input_room - at;
     memcpy(exec->input + at, bytes, piece);

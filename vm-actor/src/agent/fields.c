@@ -62,7 +62,7 @@ void fields_begin(struct fields *fields) {
 
 void add_bytes(struct fields *fields, uint16_t tag, const void *bytes, size_t length) {
     if (length > MAX_PAYLOAD - FIELD_HEADER_BYTES - fields->length) {
-        return; /* Only texts of ours are that long, and they are cut elsewhere. */
+        return; /* Only the agent's own texts can be this long, and they are truncated elsewhere. */
     }
     uint8_t *p = fields->bytes + fields->length;
     little_write(p, tag, 2);

@@ -14,7 +14,7 @@
 
 enum { MAX_FROZEN = 64 };
 
-/* In the order in which they were frozen. Held open: nothing must be looked up while they are frozen. */
+/* The frozen file systems, in order. They are held open to avoid path lookups while they are frozen. */
 static int frozen[MAX_FROZEN];
 static int count;
 
@@ -24,7 +24,7 @@ static void let_go(void) {
 
 static struct timer deadline = {.fire = let_go};
 
-/* Freezes what is mounted there; false with errno, true also when it is nothing that can be frozen. */
+/* Freezes a mount, or skips one that cannot be frozen. Returns false and sets errno on failure. */
 static bool freeze(const struct mntent *mount) {
     if (strncmp(mount->mnt_fsname, "/dev/", 5) != 0 || hasmntopt(mount, "ro") != NULL || count == MAX_FROZEN) {
         return true;
@@ -34,7 +34,7 @@ static bool freeze(const struct mntent *mount) {
         return errno == ENOTDIR || errno == ENOENT;
     }
     if (ioctl(fd, FIFREEZE, 0) < 0) {
-        /* Mounted twice, and frozen already; or of a kind that cannot be. */
+        /* Already frozen through another mount, or the file system does not support freezing. */
         bool good = errno == EBUSY || errno == EOPNOTSUPP || errno == EINVAL;
         int error = errno;
         close(fd);

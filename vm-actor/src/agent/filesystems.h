@@ -4,9 +4,12 @@
 
 #include <stdbool.h>
 
-/* Freezes all that is mounted from disks, for so long at most; NULL, or which could not be, with errno: then none is. */
+/*
+ * Freezes all disk file systems for at most `limit_s` seconds. Returns NULL on success. Otherwise returns the one that failed,
+ * sets errno and leaves none frozen.
+ */
 const char *filesystems_freeze(unsigned int limit_s);
-/* Lets them go on; false when they did already. */
+/* Thaws the file systems. Returns false if they were not frozen. */
 bool filesystems_thaw(void);
 
 #endif

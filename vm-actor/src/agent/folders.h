@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-/* Makes that folder and those that it lies in, as far as they are not there; false with errno. */
+/* Creates a directory and its missing parents. Returns false and sets errno on failure. */
 bool folders_make(const char *path);
 
 #endif

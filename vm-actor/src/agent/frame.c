@@ -29,7 +29,7 @@ void connection_begin(int fd) {
     output_sent = 0;
 }
 
-/* Handles the frames that are whole; false when one cannot be. */
+/* Handles all complete frames. Returns false if a frame is invalid. */
 static bool handle_input(void (*handle)(const struct frame *)) {
     size_t at = 0;
     while (input_length - at >= HEADER_BYTES) {

@@ -16,12 +16,12 @@
 #include <sys/statfs.h>
 #include <unistd.h>
 
-/* Of fs/ext4/ext4.h; no header for programs has it. */
+/* From fs/ext4/ext4.h; no user space header defines it. */
 #define RESIZE_EXT4 _IOW('f', 16, uint64_t)
 
 enum { LOOK_BYTES = 1 << 20, PIECE_BYTES = 64 << 10, SUPERBLOCK_AT = 1024, SUPERBLOCK_BYTES = 1024 };
 
-/* Where the ext4 on a disk ends, in bytes; 0 when that cannot be read. */
+/* Returns the size in bytes of the ext4 file system on a disk, or 0 if it cannot be read. */
 static uint64_t end_of(int device) {
     uint8_t block[SUPERBLOCK_BYTES];
     if (pread(device, block, sizeof block, SUPERBLOCK_AT) != sizeof block || little32(block + 0x18) > 6) {
@@ -30,7 +30,7 @@ static uint64_t end_of(int device) {
     return (little32(block + 0x4) | (uint64_t)little32(block + 0x150) << 32) << (10 + little32(block + 0x18));
 }
 
-/* Whether somebody has put something right behind the filesystem, which it must not take then. */
+/* Whether there is data right after the file system, which growing would overwrite. */
 static bool is_taken(int device, uint64_t at) {
     static uint8_t piece[PIECE_BYTES];
     for (uint64_t end = at + LOOK_BYTES; at < end; at += sizeof piece) {

@@ -2,7 +2,7 @@
 #ifndef STARDUST_GROW_H
 #define STARDUST_GROW_H
 
-/* Lets the ext4 that is mounted there take all of its disk; what goes wrong is told, and leaves it as it was. */
+/* Grows a mounted ext4 file system to fill its disk. A failure is logged and leaves it unchanged. */
 void grow(const char *disk, const char *folder);
 
 #endif

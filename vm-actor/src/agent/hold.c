@@ -17,14 +17,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* Steps are counted, not time: the clock of a machine that goes on from saved memory may leap. */
+/* Timeouts count steps, because the clock can jump when a guest resumes from saved memory. */
 enum { STEP_MS = 100, MOST_STEPS = 200, HOOK_STEPS = 30, BEGIN_MS = 3000, MOST_FILES = 1024, PATH_BYTES = 40, CLOSE_RANGE = 436 };
 enum { SIGNAL_RESTORED = SIGUSR1, SIGNAL_COPY = SIGUSR2 };
 
 static const char hook[] = "/etc/stardust/resumed";
 
 static bool allowed;
-static bool unreleased; /* also when they have gone on by themselves */
+static bool unreleased; /* stays true if the hold times out */
 static pid_t holder;
 static enum life became;
 
@@ -33,7 +33,7 @@ static bool seize(pid_t thread) {
     return ptrace(PTRACE_SEIZE, thread, NULL, children) == 0 && ptrace(PTRACE_INTERRUPT, thread, NULL, NULL) == 0;
 }
 
-/* Whether that was true of any number in the folder. */
+/* Calls `work` for each numeric entry of a directory. Returns whether any call returned true. */
 static bool any_of(const char *folder, bool (*work)(pid_t)) {
     DIR *all = opendir(folder);
     bool any = false;
@@ -74,7 +74,7 @@ static _Noreturn void become_hook(bool copy) {
     _exit(127);
 }
 
-/* One that takes long, or waits for a program, goes on beside them. */
+/* Runs the image's hook. If it is slow or waits for a suspended process, it continues after the processes resume. */
 static void run_hook(bool copy) {
     pid_t child = fork();
     if (child == 0) {
@@ -92,9 +92,9 @@ static _Noreturn void hold(void) {
     sigaddset(&news, SIGNAL_COPY);
     sigprocmask(SIG_BLOCK, &news, NULL);
     while (any_of("/proc", seize_process)) {
-        /* They may have started others meanwhile. */
+        /* They may have started new processes meanwhile. */
     }
-    close_files(); /* Which tells the agent that all wait. */
+    close_files(); /* This signals to the agent that all processes are suspended. */
     int told = -1;
     for (int step = 0; step < MOST_STEPS && told < 0; step++) {
         told = sigtimedwait(&news, NULL, &(struct timespec){.tv_nsec = STEP_MS * 1000000L});

@@ -8,22 +8,22 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-/* What a machine is that goes on from saved memory. */
+/* How a guest that resumes from saved memory relates to the saved one: the same run, a restore or a clone. */
 enum life { LIFE_SAME, LIFE_RESTORED, LIFE_COPY };
 
-/* Only an agent that serves a machine may hold its programs. */
+/* Enables holds. Only an agent that runs in a real guest may suspend processes. */
 void hold_allow(void);
 
-/* Has all programs wait; false with errno. They go on by themselves if nobody releases them. */
+/* Suspends all processes until they are released or a timeout expires. Returns false and sets errno on failure. */
 bool hold_begin(void);
 
-/* Notes what the machine has become while they waited. */
+/* Records that the guest was restored or cloned during the hold. */
 void hold_became(enum life life);
 
-/* Lets them go on, after the image's hook if the machine is not the same any more. */
+/* Resumes the processes. After a restore or in a clone, the image's hook runs first. */
 void hold_release(void);
 
-/* Whether that child, which has ended, was the one that held them. */
+/* Handles a child's exit. Returns whether that child was suspending the processes. */
 bool hold_ended(pid_t pid);
 
 #endif

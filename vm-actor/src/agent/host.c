@@ -20,14 +20,17 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-/* Devices may show up late, but then seldom very late; the port tells by SIGIO when the host comes, and now and then it is asked. */
+/*
+ * Devices may appear late, so they are polled: often at first, then less often. The port raises SIGIO when the host connects,
+ * and is polled too.
+ */
 enum { VSOCK_PORT = 5252, SOON_MS = 20, LATER_MS = 500, SOON_FOR_MS = 10000, PORT_MS = 1000, PATH_BYTES = 128 };
 
 static const char port_name[] = "dev.stardust.agent\n";
 
 static int listener = -1;
 static int port = -1;
-static int connection = -1; /* the port itself, or one that the listener gave */
+static int connection = -1; /* the serial port, or a socket accepted from the listener */
 static bool broken;
 
 static void look_for_devices(void);
@@ -39,7 +42,7 @@ bool host_is_connected(void) {
     return connection >= 0;
 }
 
-/* Whether the port's changes come as signals. While the host is there each of its bytes would be one. */
+/* Turns SIGIO for the port on or off. It is off while the host is connected, because all incoming data would raise it. */
 static void signal_changes(bool wanted) {
     if (port >= 0) {
         fcntl(port, F_SETFL, O_RDWR | O_NONBLOCK | (wanted ? O_ASYNC : 0));
@@ -55,7 +58,7 @@ static void begin(int fd) {
     abandon_look();
 }
 
-/* The host has gone, or the connection is of no use any more. */
+/* Cleans up after the host has disconnected or the connection has broken. */
 static void end(void) {
     connection_write();
     unwatch(connection);
@@ -65,8 +68,10 @@ static void end(void) {
     connection_begin(-1);
     bool is_port = connection == port;
     struct pollfd state = {.fd = connection, .events = POLLIN};
-    /* A port stays open while the host is away; with what broke the rules still on its way it is opened anew, which drops that.
-       Not after a host that hung up: what is there is the greeting of the next. */
+    /*
+     * The port normally stays open. After a protocol violation it is reopened, which drops pending data. It is not reopened
+     * after a disconnect, because pending data is then the next connection's handshake.
+     */
     if (!is_port || (!hung_up && poll(&state, 1, 0) >= 0 && state.revents != POLLHUP)) {
         close(connection);
         port = is_port ? -1 : port;
@@ -152,7 +157,7 @@ bool host_at_socket(const char *path) {
     return listener >= 0;
 }
 
-/* Whether this machine has a vsock device, and not only the family. */
+/* Whether the guest has a vsock device, and not just the address family. */
 static bool has_vsock(void) {
     int fd = open("/dev/vsock", O_RDONLY | O_CLOEXEC);
     unsigned int cid = VMADDR_CID_ANY;
@@ -175,7 +180,7 @@ static void listen_vsock(void) {
     }
 }
 
-/* Opens the port of that name, whatever its number is. */
+/* Finds the agent's virtio-serial port by name and opens it. */
 static void open_port(void) {
     glob_t found;
     if (glob("/sys/class/virtio-ports/*/name", 0, NULL, &found) != 0) {

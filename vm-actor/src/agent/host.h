@@ -4,14 +4,14 @@
 
 #include <stdbool.h>
 
-/* Waits for the host at a unix socket, for tests; false with errno. */
+/* Listens on a Unix socket, for tests. Returns false and sets errno on failure. */
 bool host_at_socket(const char *path);
-/* Waits for the host at the virtio-serial port or at vsock, once one is there. */
+/* Listens on the virtio-serial port or on vsock, as soon as either exists. */
 void host_at_devices(void);
-/* One step: serves who is connected, and waits for what comes. */
+/* Runs one iteration of the event loop: serves the connection and waits for events. */
 void host_step(void);
 bool host_is_connected(void);
-/* The state of the port may have changed: SIGIO came. */
+/* Checks the port's state. Call this on SIGIO. */
 void host_look(void);
 
 #endif

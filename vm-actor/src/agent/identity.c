@@ -39,7 +39,10 @@ static const char host_keys[] = "/etc/ssh/ssh_host_*_key*";
 static int keygen = -1;
 static pid_t keygen_pid;
 
-/* Replaces a small file's content; false with errno. A file that is not there is made if `create`, and its folder is there. */
+/*
+ * Replaces a small file's content. With `create`, a missing file is created if its directory exists. Returns false and sets
+ * errno on failure.
+ */
 static bool put_text(const char *path, const char *text, bool create) {
     int fd = open(path, O_WRONLY | O_CLOEXEC | (create ? O_CREAT : 0), 0444);
     if (fd < 0) {
@@ -69,7 +72,7 @@ static bool stir(const struct frame *frame) {
     return good;
 }
 
-/* By chance: the same bundle runs under the same name in many clusters. */
+/* The id is random, because the same bundle can run under the same name in many clusters. */
 static bool new_machine_id(unsigned int how) {
     unsigned long long chance[2];
     char line[40];
@@ -80,7 +83,7 @@ static bool new_machine_id(unsigned int how) {
 
 void identity_first_machine_id(void) {
     struct stat had;
-    /* A boot does not wait for chance. Kernels before 5.6 do not know the second way. */
+    /* A boot must not wait for entropy. Kernels before 5.6 do not support the fallback. */
     if ((stat("/etc/machine-id", &had) < 0 || had.st_size == 0) && !new_machine_id(GRND_NONBLOCK)) {
         new_machine_id(GRND_INSECURE);
     }
@@ -153,7 +156,7 @@ static void sync_file(const char *path) {
 
 static void keep_identity(void);
 
-/* Not at once: an emulated guest that has just gone on takes a third of a second to reach its disk. */
+/* Deferred, because an emulated guest that has just resumed needs a third of a second to reach its disk. */
 static struct timer keeping = {.fire = keep_identity};
 
 /* The owner comes last. If it survived a power cut and the new keys did not, they would stay empty and sshd would not start. */
@@ -239,7 +242,7 @@ void identity_claim_disk(bool init_runs) {
 
 /* --- after saved memory was resumed --- */
 
-/* The owner comes last, so that the next boot repeats what was cut short. False with errno. */
+/* The owner is written last, so that the next boot repeats an interrupted change. Returns false and sets errno on failure. */
 static bool write_identity(const char *id, const char *name) {
     if (access(keep_file, F_OK) < 0) {
         if (!new_machine_id(0)) {
@@ -273,7 +276,7 @@ static bool write_identity_to_any_root(const char *id, const char *name) {
 /* The id that was given last. A host gives it again each time it connects; a copy starts with that of its source. */
 static char given[ID_DIGITS + 1];
 
-/* Returns what failed, with errno, or NULL. */
+/* Returns NULL on success. Otherwise returns the step that failed and sets errno. */
 static const char *become_copy(const char *id, const char *name) {
     hold_became(LIFE_COPY);
     if (name != NULL && sethostname(name, strlen(name)) < 0) {

@@ -41,7 +41,7 @@ static bool read_whole(int fd, void *into, size_t length) {
 static _Noreturn void watch_over(int told) {
     static struct note notes[LEFT_NOTHING];
     struct note next;
-    setsid(); /* Who kills the command kills its session. */
+    setsid(); /* Killing the command kills its session. */
     for (int i = 0; i < 3; i++) {
         close(i);
     }
@@ -77,7 +77,7 @@ void leftovers_note(enum leftover kind, const char *path) {
     struct note one = {.kind = kind};
     snprintf(one.path, sizeof one.path, "%s", path);
     if (guard_pipe < 0 || write(guard_pipe, &one, sizeof one) < 0) {
-        errno = 0; /* Then it stays. */
+        errno = 0; /* At worst, the file is left behind. */
     }
 }
 

@@ -4,12 +4,12 @@
 
 #include <stdbool.h>
 
-/* Of each kind the one that was noted last. */
+/* Only the most recently recorded path of each kind is removed. */
 enum leftover { LEFT_FOLDER, LEFT_PART, LEFT_NOTHING };
 
 void leftovers_begin(void);
 void leftovers_note(enum leftover kind, const char *path);
-/* Removes them, unless all is as it is to be; waits until that is done. */
+/* Removes the recorded files unless the copy is `whole`, and waits for the removal. */
 void leftovers_end(bool whole);
 
 #endif

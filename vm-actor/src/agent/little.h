@@ -5,9 +5,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The number in so many bytes, at most 8. */
+/* Reads a number of up to 8 bytes. */
 uint64_t little_read(const uint8_t *at, size_t bytes);
-/* That in 4 bytes. */
+/* Reads a 4-byte number. */
 uint32_t little32(const uint8_t *at);
 void little_write(uint8_t *at, uint64_t number, size_t bytes);
 

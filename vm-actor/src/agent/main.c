@@ -63,7 +63,7 @@ static bool watch_signals(void) {
     return true;
 }
 
-/* So that 0, 1 and 2 are taken; 1 and 2 stay what they are. */
+/* Makes sure that descriptors 0, 1 and 2 are in use. An open 1 or 2 is left unchanged. */
 static void take_standard_descriptors(void) {
     int null;
     do {
@@ -80,7 +80,7 @@ static void spare_from_memory_killer(void) {
     }
 }
 
-/* Serves the host, for ever. */
+/* Serves the host indefinitely. */
 static _Noreturn void serve(void) {
     while (true) {
         host_step();
@@ -88,7 +88,7 @@ static _Noreturn void serve(void) {
     }
 }
 
-/* In a machine whose root is there. */
+/* Runs the agent in a guest whose root is mounted. */
 static int serve_machine(void) {
     spare_from_memory_killer();
     console_open("/dev/console");
@@ -101,7 +101,7 @@ static int serve_machine(void) {
     serve();
 }
 
-/* For tests: what is elsewhere in a machine is in a folder. */
+/* Runs the agent for tests, with the guest's files redirected to a directory. */
 static int serve_socket(const char *socket, const char *folder) {
     char path[4096];
     static char secrets[4096];

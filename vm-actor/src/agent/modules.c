@@ -22,7 +22,7 @@ static struct module {
 } modules[MAX_MODULES];
 static int module_count;
 
-/* A line of the table. */
+/* A line of /modules/table. */
 static struct rule {
     char *pattern;
     short order[MAX_NEEDS];
@@ -120,7 +120,7 @@ static bool apply(struct rule *rule) {
     return first;
 }
 
-/* By the rule's last file, NUMBER-NAME.ko. Needed are those of disks, and what the agent and the first command rely on. */
+/* Classifies a rule by its last file, NUMBER-NAME.ko. Needed drivers are those for disks, the agent and the first command. */
 static enum drivers kind_of(const struct rule *rule) {
     const char *name = rule->count == 0 ? NULL : strchr(modules[rule->order[rule->count - 1]].file, '-');
     if (name == NULL || strstr("-virtio_pci.ko -virtio_mmio.ko -virtio_blk.ko", name) != NULL) {
@@ -129,7 +129,7 @@ static enum drivers kind_of(const struct rule *rule) {
     return strstr("-virtio_rng.ko -virtio_scsi.ko -sd_mod.ko -sr_mod.ko", name) != NULL ? DRIVERS_ALL : DRIVERS_NEEDED;
 }
 
-/* Loads what a device of that name needs. */
+/* Loads the modules for a device with that modalias. */
 static bool load_for(const char *name, enum drivers which) {
     bool any = false;
     for (int i = 0; i < rule_count; i++) {
@@ -169,7 +169,7 @@ bool modules_for_devices(void) {
 
 bool modules_for_some(enum drivers which) {
     bool any = false;
-    /* A driver that came brings devices behind it: virtio_pci those of virtio. */
+    /* A new driver can expose more devices; virtio_pci, for example, exposes the virtio devices. */
     while (load_for_all("/sys/bus/*/devices/*/modalias", which) || load_for_all("/sys/class/input/input*/modalias", which)) {
         any = true;
     }

@@ -5,18 +5,18 @@
 #include <stdbool.h>
 
 /*
- * Reads which there are. /modules/table has lines `PATTERN FILE...`: what has to be loaded, in this order, when a device has
- * a name (modalias) of this pattern. Patterns `fs-TYPE` are for filesystems, `later` for what can wait. Without a table all
- * files are loaded at once in the order of their names.
+ * Reads /modules/table. Each line `PATTERN FILE...` lists the files to load, in order, for a device whose modalias matches. The
+ * patterns `fs-TYPE` are for file systems, and `later` is for deferred modules. Without a table, all files are loaded
+ * immediately in name order.
  */
 void modules_read(void);
-/* Loads what the devices need that are there now; whether there was any. */
+/* Loads the modules for the devices that are present. Returns whether there were any. */
 bool modules_for_devices(void);
-/* The same for some of them. */
+/* Subsets of the drivers, for modules_for_some(). */
 enum drivers { DRIVERS_OF_DISKS, DRIVERS_NEEDED, DRIVERS_ALL };
 bool modules_for_some(enum drivers which);
 void modules_for_filesystem(const char *type);
-/* Loads what can wait. The folder of the files may be elsewhere by now: it is given as an open descriptor. */
+/* Loads the deferred modules. Their directory is passed as a descriptor, because its path may be gone by now. */
 void modules_for_later(int folder);
 
 #endif

@@ -20,7 +20,7 @@
 enum { MAX_MOUNTS = 256 };
 
 static void mount_at(const char *type, const char *folder, unsigned long flags, const char *options) {
-    mkdir(folder, 0755); /* Where it is not there and cannot be made, the mount fails. */
+    mkdir(folder, 0755); /* If the directory is missing and cannot be created, the mount fails. */
     if (mount(type, folder, type, flags, options) < 0 && errno != EBUSY && errno != ENOENT && errno != ENODEV) {
         dprintf(2, "stardust-agent: cannot mount %s at %s: %s\n", type, folder, strerror(errno));
     }

@@ -2,13 +2,13 @@
 #ifndef STARDUST_MOUNTS_H
 #define STARDUST_MOUNTS_H
 
-/* /dev, /proc and /sys, the least that anything needs. */
+/* Mounts /dev, /proc and /sys. */
 void mounts_begin(void);
-/* What a system has besides, for the first process of a root that is there. */
+/* Mounts the other standard file systems. For PID 1, after the root is mounted. */
 void mounts_of_system(void);
 /* Mounts a tmpfs at /tmp for a read-only root, with a copy of the image's files. Volumes below it stay visible. */
 void mounts_tmp_in_memory(void);
-/* Writes all to the disks, and takes them out of use. */
+/* Syncs the disks and takes their file systems out of use. */
 void mounts_end(void);
 
 #endif

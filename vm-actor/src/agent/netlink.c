@@ -118,7 +118,7 @@ bool route_default(int interface, uint32_t gateway) {
     request.body.route.rtm_protocol = RTPROT_BOOT;
     request.body.route.rtm_scope = RT_SCOPE_UNIVERSE;
     request.body.route.rtm_type = RTN_UNICAST;
-    request.body.route.rtm_flags = RTNH_F_ONLINK; /* It may be outside of the address's own net. */
+    request.body.route.rtm_flags = RTNH_F_ONLINK; /* The gateway may be outside the address's subnet. */
     add_number(&request, RTA_GATEWAY, htonl(gateway));
     add_number(&request, RTA_OIF, (uint32_t)interface);
     return send_request(&request);

@@ -8,13 +8,13 @@
 enum { HARDWARE_ADDRESS_BYTES = 6 };
 
 bool link_up(int interface);
-/* Gives an interface another hardware address, for which it is down for a moment and loses its routes. */
+/* Changes an interface's MAC address. The interface goes down briefly and loses its routes. */
 bool link_rename(int interface, const uint8_t hardware[HARDWARE_ADDRESS_BYTES]);
-/* Changes its hardware address and leaves it up or down. */
+/* Changes an interface's MAC address without changing its up or down state. */
 bool link_set_mac(int interface, const uint8_t hardware[HARDWARE_ADDRESS_BYTES]);
 bool address_add(int interface, uint32_t address, uint8_t prefix);
 bool address_remove(int interface, uint32_t address, uint8_t prefix);
-/* The way to everywhere else. */
+/* Sets the default route. */
 bool route_default(int interface, uint32_t gateway);
 
 #endif

@@ -25,7 +25,7 @@ enum { INTERFACE_WAIT_MS = 10000, DHCP_WAIT_MS = 15000, STEP_MS = 20, PATH_BYTES
 
 static bool given_up;
 
-/* What was given, not lent. */
+/* The static address, as opposed to a DHCP lease. */
 static struct address given;
 
 static long attribute(const char *interface, const char *name) {
@@ -42,7 +42,7 @@ static long attribute(const char *interface, const char *name) {
     return number;
 }
 
-/* The number of the next Ethernet interface after that one, 0 when there is none. */
+/* Returns the index of the next Ethernet interface after `before`, or 0 if there is none. */
 static int interface_after(long before) {
     DIR *all = opendir("/sys/class/net");
     long least = 0;
@@ -173,7 +173,7 @@ static bool has_address(int interface, const uint8_t hardware[HARDWARE_ADDRESS_B
     return has;
 }
 
-/* What keeps the first interface from having what is asked for, with errno, or NULL. */
+/* Configures the first interface's address. Returns NULL on success. Otherwise returns the step that failed and sets errno. */
 static const char *readdress(int interface, const char *text) {
     struct address address;
     if (strcmp(text, "dhcp") == 0) {
@@ -249,7 +249,7 @@ void network_set_macs(const struct frame *frame) {
 }
 
 void network_renew(const struct frame *frame) {
-    bool renewed = false; /* A host that has lost count asks again. */
+    bool renewed = false; /* The host may repeat this request. */
     const char *wrong = change_macs(frame, link_rename, &renewed);
     char *text = text_field(frame, T_TEXT);
     struct address told; /* Another VM of the same name has the same hardware address. */

@@ -9,7 +9,7 @@
 
 enum { MAX_NAME_SERVERS = 3 };
 
-/* An address and what goes with it; numbers as they are, 0 for none. */
+/* An IPv4 configuration, in host byte order. Unset fields are 0. */
 struct address {
     uint32_t address;
     uint8_t prefix;
@@ -18,19 +18,19 @@ struct address {
     int name_server_count;
 };
 
-/* Sets up the loopback, and what stardust.ip= asks for; waits until it is there, or there is no hope any more. */
+/* Sets up loopback and the address from stardust.ip=. Waits until the address is configured or a timeout expires. */
 void network_begin(void);
-/* Gives the interface that address, instead of one it had. */
+/* Replaces the interface's address `before` with `address`. */
 void network_apply(int interface, const struct address *address, const struct address *before);
-/* Takes the hardware addresses of a frame's fields, in the order of the interfaces, and what it asks for on the first, as of stardust.ip=. */
+/* Applies a frame's MAC addresses to the interfaces in order, and its IP settings (as in stardust.ip=) to the first interface. */
 void network_renew(const struct frame *frame);
 
 /* Changes the hardware addresses alone. The interfaces stay up and keep their addresses and routes. */
 void network_set_macs(const struct frame *frame);
-/* ADDRESS/PREFIX,GATEWAY,SERVER...; the gateway and the servers may be missing. */
+/* Parses ADDRESS/PREFIX,GATEWAY,SERVER...; the gateway and the servers are optional. */
 bool network_parse(const char *text, struct address *address);
 
-/* Whether something takes a TCP connection at that port of loopback. */
+/* Whether that loopback port accepts a TCP connection. */
 bool network_answers(uint16_t port);
 
 #endif

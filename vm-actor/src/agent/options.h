@@ -4,7 +4,7 @@
 
 enum { OPTIONS_BYTES = 4096 };
 
-/* Changes `flags` by the words that every filesystem knows; what is left is for the filesystem itself. */
+/* Applies the generic options to `flags` and returns the result. File system specific options are copied to `left`. */
 unsigned long options_read(const char *text, unsigned long flags, char left[OPTIONS_BYTES]);
 
 #endif

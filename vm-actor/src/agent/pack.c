@@ -15,7 +15,7 @@
 
 enum { BLOCK_BYTES = 512, MAX_LINKED = 1 << 16 };
 
-/* Files that have more than one name, and the first of these that was written. */
+/* Files with hard links, and the first path under which each was written. */
 static struct linked {
     dev_t device;
     ino_t inode;
@@ -30,7 +30,7 @@ static void skipped(const char *path) {
     code = 1;
 }
 
-/* The name under which that file was written before; this one if there is none. */
+/* Returns the path under which this file was first written, which may be `path` itself. */
 static const char *earlier_name(const struct stat *status, const char *path) {
     for (size_t i = linked_count; i > 0; i--) {
         if (linked[i - 1].inode == status->st_ino && linked[i - 1].device == status->st_dev) {
@@ -46,13 +46,13 @@ static const char *earlier_name(const struct stat *status, const char *path) {
     return path;
 }
 
-/* What is in a file, to where it ends: files of /proc do not say before where that is. */
+/* Writes a file's content up to the end of file, because files in /proc do not report their size. */
 static bool write_content(int fd, const struct stat *status, const char *path, bool alone) {
     static uint8_t record[HEADER_BYTES + MAX_PAYLOAD];
     uint8_t *bytes = record + HEADER_BYTES;
     bool sparse = status->st_blocks * BLOCK_BYTES < status->st_size;
     off_t at = 0;
-    off_t hole = 0; /* where the next one begins, as far as is known */
+    off_t hole = 0; /* start of the next hole, if known */
     while (true) {
         if (sparse && at >= hole) {
             off_t data = lseek(fd, at, SEEK_DATA);
@@ -89,7 +89,7 @@ static bool write_content(int fd, const struct stat *status, const char *path, b
     }
 }
 
-/* One of them by its name below the first one, which is "". */
+/* Writes an entry. `name` is relative to the first entry, whose name is "". */
 static bool write_entry(const char *path, const char *name, const struct stat *status, bool again) {
     static struct fields fields;
     fields_begin(&fields);
@@ -148,7 +148,7 @@ int pack(const char *path, bool follow) {
             errno = at->fts_errno;
             skipped(at->fts_path);
         }
-        /* A folder that could not be read was begun, and is finished. */
+        /* An unreadable directory already has its opening entry, so write its closing entry. */
         if ((!unread || at->fts_info == FTS_DNR)
             && !write_entry(at->fts_path, name, at->fts_statp, at->fts_info == FTS_DP || at->fts_info == FTS_DNR)) {
             return 1;

@@ -30,7 +30,7 @@ void watch(int fd, short events, void (*ready)(void *context, short events), voi
         i++;
     }
     if (i == MAX_WATCHED) {
-        return; /* There are not that many descriptors. */
+        return; /* The agent never has that many descriptors. */
     }
     watched[i].fd = fd;
     watched[i].events = events;
@@ -86,7 +86,7 @@ static void fire(void) {
         }
         timer_stop(timer);
         timer->fire();
-        timer = timers; /* It may have changed them. */
+        timer = timers; /* The callback may have changed the list. */
     }
 }
 
@@ -101,7 +101,7 @@ void poll_once(void) {
         if (fds[k].revents == 0) {
             continue;
         }
-        /* An earlier callback may have ended this one's descriptor. */
+        /* An earlier callback may have removed this descriptor. */
         for (size_t i = 0; i < count; i++) {
             if (watched[i].fd == fds[k].fd) {
                 watched[i].ready(watched[i].context, fds[k].revents);

@@ -5,14 +5,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Milliseconds since the machine started. */
+/* Returns the milliseconds since boot. */
 int64_t now_ms(void);
 
-/* Calls back when one of these events is there; at most one callback a descriptor. */
+/* Calls `ready` when one of these events occurs. Each descriptor has at most one callback. */
 void watch(int fd, short events, void (*ready)(void *context, short events), void *context);
 void unwatch(int fd);
 
-/* Calls back once when its time has come. */
+/* A one-shot timer. */
 struct timer {
     void (*fire)(void);
     int64_t due_ms;
@@ -23,7 +23,7 @@ struct timer {
 void timer_set(struct timer *timer, int64_t delay_ms);
 void timer_stop(struct timer *timer);
 
-/* Waits until something is there, and calls back. */
+/* Waits for an event or a timer and runs the callbacks. */
 void poll_once(void);
 
 #endif

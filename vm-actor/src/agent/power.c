@@ -37,7 +37,7 @@ void power_patience(int64_t seconds, uint32_t signal) {
     asking = signal;
 }
 
-/* The workload goes first: what serves it is there until it has ended. */
+/* Stops the main command first, so that the services it depends on outlive it. */
 static void end_workload(void) {
     workload_ask_to_end(asking);
     late = false;
@@ -48,7 +48,7 @@ static void end_workload(void) {
     }
 }
 
-/* Everybody is asked to end, and made to when time is up; what they write meanwhile is still taken. */
+/* Asks all processes to exit and kills them after a timeout. Their output is still forwarded meanwhile. */
 static void end_all(void) {
     filesystems_thaw();
     if (patience_ms > 0) {
@@ -62,7 +62,7 @@ static void end_all(void) {
         host_step();
     }
     kill(-1, SIGKILL);
-    /* The last words of those that ended. */
+    /* Forward the final output of the exited processes. */
     late = false;
     timer_set(&grace, CONNECTION_MS);
     while (!late) {
@@ -75,15 +75,15 @@ void power_off(bool again) {
     if (getpid() == 1) {
         wanted = wanted != GOES_ON ? wanted : again ? AGAIN : OFF;
     } else if (fork() == 0) {
-        sync(); /* An init may take longer than its host waits. */
+        sync(); /* The host may time out before init finishes. */
         if (access("/run/systemd/system", F_OK) == 0) {
-            /* A signal works also before its bus does. */
+            /* A signal works even before systemd's bus is up. */
             _exit(kill(1, again ? SIGRTMIN + 5 : SIGRTMIN + 4) != 0);
         }
         const char *program = again ? "reboot" : "poweroff";
         setenv("PATH", "/usr/sbin:/usr/bin:/sbin:/bin", 1);
         execlp(program, program, (char *)NULL);
-        /* systemd, and then busybox, as the first process. */
+        /* Try the signals of systemd, then those of busybox init. */
         kill(1, again ? SIGRTMIN + 5 : SIGRTMIN + 4);
         kill(1, again ? SIGTERM : SIGUSR2);
         _exit(0);
@@ -97,10 +97,10 @@ void power_go_on(void) {
     end_all();
     mounts_end();
     reboot(wanted == AGAIN ? RB_AUTOBOOT : RB_POWER_OFF);
-    reboot((int)RB_HALT_SYSTEM); /* This machine cannot do what was asked for. */
+    reboot((int)RB_HALT_SYSTEM); /* Fallback if the request is unsupported. */
 }
 
-/* What busybox, sysvinit and systemd send to the first process. */
+/* Handles the signals that the tools of busybox, sysvinit and systemd send to PID 1. */
 bool power_signal(int number) {
     if (getpid() != 1) {
         return false;

@@ -7,15 +7,15 @@
 
 enum { MAX_PATIENCE_S = 24 * 3600 };
 
-/* As the first process: how long the workload may take to end when the machine does, and by which signal it is asked. */
+/* For PID 1: sets the main command's stop timeout and stop signal for a shutdown. */
 void power_patience(int64_t seconds, uint32_t signal);
-/* Begins to end the machine, or to start it anew: as the first process itself, else by the guest's own programs. */
+/* Starts a shutdown, or a reboot if `again`. As PID 1 the agent does this itself; otherwise it asks the guest's init. */
 void power_off(bool again);
-/* As the first process: ends the machine if that was begun; does not return then. */
+/* For PID 1: carries out a pending shutdown or reboot, and does not return in that case. */
 void power_go_on(void);
-/* As the first process: whether that signal asks for it; then it is done. */
+/* For PID 1: starts a shutdown or reboot if the signal requests one. Returns whether it did. */
 bool power_signal(int number);
-/* As the first process: listens to the power buttons that there are. */
+/* For PID 1: listens to the guest's power buttons. */
 void power_buttons(void);
 
 #endif

@@ -26,7 +26,7 @@ static void free_words(char **words) {
     free(words);
 }
 
-/* All fields of a tag, as strings, with room for four more; NULL when one is none, or there are too many. */
+/* Returns all fields with a tag as strings, with four spare slots. Returns NULL if one is invalid or there are too many. */
 static char **words_of(const struct frame *frame, uint16_t tag, size_t *count) {
     char **words = calloc(MAX_WORDS + 5, sizeof *words);
     size_t at = 0;
@@ -112,18 +112,18 @@ bool plan_read(const struct frame *frame, struct plan *plan) {
     return true;
 }
 
-/* The agent itself may be spared when memory runs out; what it starts is not. */
+/* The agent may be exempt from the OOM killer, but its children must not be. */
 static void allow_to_be_killed(void) {
     int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
     if (fd >= 0) {
         if (write(fd, "0", 1) < 0) {
-            errno = 0; /* Then it is as it was. */
+            errno = 0; /* The inherited score stays. */
         }
         close(fd);
     }
 }
 
-/* What went wrong in the child. */
+/* An error that the child reports before exec. */
 struct trouble {
     int error;
     bool with_folder;
@@ -140,7 +140,7 @@ void process_leave_agent(void) {
     allow_to_be_killed();
 }
 
-/* In the child. What went wrong is written to `told`, which closes when all went well. */
+/* Runs in the child. Errors are written to `told`, which closes without data if exec succeeds. */
 static void become(const struct plan *plan, int in, int out, int errors, int told) {
     struct trouble trouble = {0};
     process_leave_agent();
@@ -172,7 +172,7 @@ failed:
     _exit(127);
 }
 
-/* Ends of pipes, or of a terminal: ours and the child's. */
+/* The agent's and the child's ends of the pipes or the terminal. */
 struct ends {
     int ours[3];
     int childs[3];
@@ -222,7 +222,7 @@ static bool ends_make(const struct plan *plan, struct ends *ends) {
     return true;
 }
 
-/* Starts it; its process, or -1 with what went wrong. */
+/* Starts the process. Returns its pid, or -1 with the error in `trouble`. */
 static pid_t start(const struct plan *plan, const struct ends *ends, struct trouble *trouble) {
     int told[2];
     if (pipe2(told, O_CLOEXEC) < 0) {
@@ -300,7 +300,7 @@ size_t process_pour(struct process *process, const uint8_t *bytes, size_t length
             return done;
         }
         if (n < 0 && errno != EINTR) {
-            return length; /* It reads no more: what is left is dropped. */
+            return length; /* The process no longer reads, so drop the rest. */
         }
         done += n > 0 ? (size_t)n : 0;
     }

@@ -7,7 +7,7 @@
 
 #include <sys/ioctl.h>
 
-/* What a new process is to become. */
+/* The description of a process to start. */
 struct plan {
     char **arguments;
     char **variables;
@@ -18,33 +18,33 @@ struct plan {
     struct winsize size;
 };
 
-/* A process that runs, and our ends of its pipes or its terminal: not blocking, -1 when there is none. */
+/* A running process and the agent's non-blocking ends of its pipes or terminal. An absent descriptor is -1. */
 struct process {
     pid_t pid;
-    int in; /* at a terminal the same as `out` */
+    int in; /* same as `out` with a terminal */
     int out;
     int errors;
     bool terminal;
 };
 
-/* Reads it from a frame's fields; what is wrong is told to the frame's stream. To be freed either way. */
+/* Parses a plan from a frame and reports errors on the frame's stream. The caller must free the plan, also on failure. */
 bool plan_read(const struct frame *frame, struct plan *plan);
 void plan_free(struct plan *plan);
-/* Starts it; what goes wrong is told to the stream. */
+/* Starts the process and reports errors on the stream. */
 bool process_start(const struct plan *plan, uint32_t stream, struct process *process);
-/* Closes one of its ends that may be watched. */
+/* Removes a descriptor from the event loop and closes it. */
 void close_watched(int *fd);
-/* Closes the end that it writes its output to, which may be that of its input too. */
+/* Closes the process's output descriptor. With a terminal, that is also its input. */
 void process_close_output(struct process *process);
-/* Writes of that what it takes; how much is dealt with. What it does not read any more is. */
+/* Writes to the process's input and returns the bytes consumed. Input that the process no longer reads counts as consumed. */
 size_t process_pour(struct process *process, const uint8_t *bytes, size_t length);
-/* Sends a signal to it and to what it started. */
+/* Sends a signal to the process and its children. */
 void process_signal(const struct process *process, uint32_t signal);
 void process_resize(const struct process *process, uint16_t columns, uint16_t rows);
-/* Adds how it ended to fields. */
+/* Adds an exit status to the fields. */
 void add_status(struct fields *fields, int status);
 
-/* In a child: it keeps neither the agent's signals, nor its session, nor its protection from the OOM killer. */
+/* For a child: drops the agent's signal settings, session and protection from the OOM killer. */
 void process_leave_agent(void);
 
 #endif

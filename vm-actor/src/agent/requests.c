@@ -28,7 +28,7 @@ static void hello(const struct frame *frame) {
         fail(frame->stream, EPROTO, "this agent supports version %d of the protocol", PROTOCOL_VERSION);
         return;
     }
-    /* Whoever spoke before is gone; one that was saved while it was frozen may not have seen that. */
+    /* The previous client is gone. A guest that was saved while frozen may not have seen it disconnect. */
     streams_close();
     filesystems_thaw();
     greeted = true;
@@ -100,7 +100,7 @@ static void resize(struct stream *stream, uint16_t columns, uint16_t rows) {
     }
 }
 
-/* What is about a stream that has ended meanwhile is passed over. */
+/* Frames for a stream that has already closed are ignored. */
 static void handle_stream(struct stream *stream, const struct frame *frame) {
     uint32_t number = number_of(frame);
     switch (frame->type) {

@@ -4,12 +4,12 @@
 
 #include "agent.h"
 
-/* A connection begins: before anything else the host has to greet. */
+/* Resets the state for a new connection, which must start with a handshake. */
 void requests_begin(void);
 void request(const struct frame *frame);
-/* Whether it broke the rules. */
+/* Whether the host has violated the protocol. */
 bool requests_are_over(void);
-/* Sends more on all streams, as far as the host takes it. */
+/* Sends more data on all streams, as far as flow control allows. */
 void requests_go_on(void);
 
 #endif

@@ -17,14 +17,14 @@ static const char path[] = "/etc/resolv.conf";
 static const char hosts_path[] = "/etc/hosts";
 static const char new_hosts_path[] = "/etc/hosts.stardust";
 
-/* Ends the lines of /etc/hosts that are made here; all others stay as they are. */
+/* Marks the lines of /etc/hosts that the agent manages. Other lines are preserved. */
 static const char mark[] = " # stardust\n";
 
 static struct address own;
 static char given_servers[SERVERS_BYTES];
 static char given_hosts[GIVEN_BYTES];
 
-/* Adds to a text; false with errno when there is no room. */
+/* Appends to a string. Returns false and sets errno if it does not fit. */
 static bool append(char *text, size_t size, const char *format, ...) __attribute__((format(printf, 3, 4)));
 
 static bool append(char *text, size_t size, const char *format, ...) {
@@ -45,7 +45,7 @@ static void show(uint32_t number, char text[ADDRESS_BYTES]) {
     snprintf(text, ADDRESS_BYTES, "%u.%u.%u.%u", number >> 24, number >> 16 & 255, number >> 8 & 255, number & 255);
 }
 
-/* Makes the folders that a link points into, below /run alone: whoever keeps the file elsewhere has them. */
+/* Creates the directories of a symbolic link's target, but only below /run. Directories elsewhere are expected to exist. */
 static void make_folders(void) {
     char target[PATH_BYTES];
     char whole[PATH_BYTES + 8];
@@ -76,7 +76,7 @@ bool write_over(int fd, const char *text) {
     return write(fd, text, (size_t)length) == length && (lseek(fd, 0, SEEK_END) <= length || ftruncate(fd, length) == 0);
 }
 
-/* Whether all was written. */
+/* Writes a file. Returns whether all of the text was written. */
 static bool put(const char *file, int flags, const char *text) {
     int fd = open(file, O_WRONLY | O_CREAT | O_CLOEXEC | flags, 0644);
     if (fd < 0) {
@@ -93,7 +93,10 @@ static bool put(const char *file, int flags, const char *text) {
     return whole;
 }
 
-/* What is in /etc/hosts of others; the least that there must be where there is nothing. False when it is not for us. */
+/*
+ * Reads the lines of /etc/hosts that the agent does not manage, or minimal defaults if there are none. Returns false if the
+ * file must be left alone.
+ */
 static bool read_hosts(char text[HOSTS_BYTES]) {
     int fd = open(hosts_path, O_RDONLY | O_CLOEXEC);
     ssize_t n = fd < 0 ? 0 : read(fd, text, HOSTS_BYTES - 1);
@@ -127,7 +130,7 @@ static void write_hosts(bool in_place) {
     char address[ADDRESS_BYTES];
     char name[HOST_NAME_MAX + 1] = "";
     bool good = read_hosts(text);
-    /* Beside another first process the machine's own name is that one's business. */
+    /* If another init runs, it is responsible for the guest's own host name. */
     if (getpid() == 1 && own.address != 0 && gethostname(name, sizeof name - 1) == 0 && *name != 0) {
         show(own.address, address);
         good = good && append(text, sizeof text, "%s %s%s", address, name, mark);
@@ -155,7 +158,7 @@ static void write_servers(void) {
     char address[ADDRESS_BYTES];
     bool is_link = lstat(path, &status) == 0 && S_ISLNK(status.st_mode);
     bool given = *given_servers != 0;
-    /* Beside another first process a link belongs to whoever it points to, such as systemd-resolved, unless somebody wants others. */
+    /* If another init runs, a link belongs to a service such as systemd-resolved. Replace it only if the user set name servers. */
     if ((own.name_server_count == 0 && !given) || (is_link && getpid() != 1 && !given)) {
         return;
     }
@@ -195,7 +198,7 @@ void resolver_write_again(void) {
     write_servers();
 }
 
-/* Whether a text is one word of a line that we write. */
+/* Whether the text is safe to write as one word of a line. */
 static bool is_word(const char *text) {
     size_t length = text == NULL ? 0 : strlen(text);
     errno = EINVAL;

@@ -4,21 +4,21 @@
 
 #include "network.h"
 
-/* Writes what goes with that address, where the root can be written. */
+/* Writes both files for that address, if the root is writable. */
 void resolver_write(const struct address *address);
-/* Writes /etc/hostname, likewise. */
+/* Writes /etc/hostname, if the root is writable. */
 void resolver_write_name(const char *name);
-/* From now on that name is in /etc/hosts. `host-gateway` for an address is that of the way out. False with errno. */
+/* Adds an entry for /etc/hosts. The address `host-gateway` means the default gateway. Returns false and sets errno on failure. */
 bool resolver_add_host(const char *name, const char *address);
-/* From now on that name server is asked, and those given so alone. False with errno. */
+/* Adds a name server. Servers added this way replace the network's own. Returns false and sets errno on failure. */
 bool resolver_use_server(const char *server);
-/* Writes what was given since, or the name of this machine that is another. */
+/* Rewrites the files after hosts or name servers were added or the host name changed. */
 void resolver_write_again(void);
 
-/* Has /etc/hosts tell the machine's new name, while no program runs that could see half of it. */
+/* Writes the new host name to /etc/hosts in place. Call only while no process can see a partial write. */
 void resolver_rename(void);
 
-/* Makes a text all that an open file has. Had it been emptied or replaced, ext4 would write it to the disk at once. */
+/* Overwrites an open file with the text. Emptying or replacing the file instead would make ext4 flush it immediately. */
 bool write_over(int fd, const char *text);
 
 #endif

@@ -8,13 +8,13 @@
 
 enum { RING_BYTES = 64 << 10 };
 
-/* Where the first byte is that is still there, counted from the workload's first; and where the next will be. */
+/* The offsets of the oldest retained byte and of the next byte, counted from the start of the output. */
 uint64_t ring_begin(void);
 uint64_t ring_end(void);
-/* Room for at most so many bytes more, in one piece, over the oldest; ring_added() tells how many were put there. */
+/* Returns contiguous space for up to `wanted` bytes, overwriting the oldest data. Call ring_added() with the number written. */
 uint8_t *ring_room(size_t wanted, size_t *room);
 void ring_added(size_t length, bool errors);
-/* Bytes of one kind from there on, in one piece; 0 at the end. */
+/* Returns the length of the contiguous run at `at` that is all standard output or all standard error; 0 at the end. */
 size_t ring_run(uint64_t at, const uint8_t **bytes, bool *errors);
 
 #endif

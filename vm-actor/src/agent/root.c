@@ -22,7 +22,7 @@
 enum { WAIT_MS = 20000, STEP_MS = 10, PATH_BYTES = 256 };
 
 static const char new_root[] = "/newroot";
-static char path[PATH_BYTES]; /* Of the root's disk, once it is found. */
+static char path[PATH_BYTES]; /* The root device, once it is found. */
 
 static bool wait_for(const char *which) {
     int64_t end = now_ms() + WAIT_MS;
@@ -64,7 +64,7 @@ bool root_mount(void) {
     mkdir(new_root, 0755);
     int failed = mount(path, new_root, type, bits, left);
     if (failed < 0 && (errno == EACCES || errno == EROFS)) {
-        failed = mount(path, new_root, type, bits | MS_RDONLY, left); /* It cannot be written: squashfs, a CD. */
+        failed = mount(path, new_root, type, bits | MS_RDONLY, left); /* Read-only, such as squashfs or a CD. */
     }
     if (failed < 0) {
         dprintf(2, "stardust-agent: cannot mount %s as %s: %s\n", path, type, strerror(errno));

@@ -4,13 +4,13 @@
 
 #include <stdbool.h>
 
-/* Waits for its device and mounts it; false when that fails, which was told. */
+/* Waits for the root device and mounts it. On failure, logs the reason and returns false. */
 bool root_mount(void);
-/* Makes it the root of this process, with /dev, /proc and /sys. */
+/* Switches this process to the new root, together with /dev, /proc and /sys. */
 bool root_switch(void);
-/* After the switch: has a child let it take all of its disk, if that was put off. */
+/* After the switch: grows the root file system in a child process, if that was deferred. */
 void root_grow_late(void);
-/* Deletes all there is in a filesystem in memory below that folder, and nothing of another filesystem. */
+/* Deletes everything below that directory of an in-memory file system, without crossing into other file systems. */
 void root_free(int folder);
 
 #endif

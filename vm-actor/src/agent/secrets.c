@@ -19,7 +19,7 @@ void secrets_place(const char *folder) {
     place = folder;
 }
 
-/* The folder, on a filesystem in memory; -1 with errno. */
+/* Opens the secrets directory on an in-memory file system. Returns -1 and sets errno on failure. */
 static int open_folder(void) {
     const char *folder = place != NULL ? place : "/run/secrets";
     struct statfs fs;

@@ -5,9 +5,9 @@
 #include "agent.h"
 #include "users.h"
 
-/* Where they are: /run/secrets if nothing else was said. What was said is taken as it is, for tests. */
+/* For tests: uses that directory as it is, instead of /run/secrets. */
 void secrets_place(const char *folder);
-/* Writes those that are in the frame, for that user; NULL, or what is wrong with errno. */
+/* Writes the frame's secrets for that user. Returns NULL on success. Otherwise returns the problem and sets errno. */
 const char *secrets_write(const struct frame *frame, const struct user *user);
 
 #endif

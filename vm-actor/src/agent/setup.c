@@ -11,10 +11,10 @@
 #include <string.h>
 #include <sys/mount.h>
 
-/* Once a boot: a host that has lost count asks again. */
+/* The settings apply once per boot, but the host may repeat the request. */
 static bool is_set_up;
 
-/* A filesystem in memory; false with errno. */
+/* Mounts a tmpfs. Returns false and sets errno on failure. */
 static bool mount_memory(const char *folder, const char *text) {
     char left[OPTIONS_BYTES];
     unsigned long flags = options_read(text, MS_NOSUID | MS_NODEV | MS_NOEXEC, left);
@@ -22,7 +22,10 @@ static bool mount_memory(const char *folder, const char *text) {
     return folder != NULL && *folder == '/' && folders_make(folder) && mount("tmpfs", folder, "tmpfs", flags, left) == 0;
 }
 
-/* Does what a field says, `before` being the text of the one before it; what went wrong, with errno, or NULL. */
+/*
+ * Applies one field; `before` is the previous field's text. Returns NULL on success. Otherwise returns the problem and sets
+ * errno.
+ */
 static const char *apply(uint16_t tag, const char *before, const char *text) {
     if (tag == T_VALUE && !resolver_add_host(before, text)) {
         return "cannot add a name to /etc/hosts";
@@ -71,7 +74,7 @@ static const char *apply_all(const struct frame *frame) {
     int error = errno;
     resolver_write_again();
     errno = error;
-    /* The mount, not the filesystem: what is under way to its disk goes on. */
+    /* Only the mount becomes read-only, not the file system, so pending writes still reach the disk. */
     if (wrong == NULL && read_only && mount(NULL, "/", NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL) < 0) {
         wrong = "cannot make the root read-only";
     }

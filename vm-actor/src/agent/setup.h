@@ -4,7 +4,7 @@
 
 #include "agent.h"
 
-/* Operation 11. */
+/* Handles operation 11, which applies the guest settings. */
 void set_up(const struct frame *frame);
 
 #endif

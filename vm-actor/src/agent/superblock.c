@@ -10,7 +10,10 @@
 
 enum { UUID_BYTES = 16, MIN_SECTOR_BYTES = 512, MAX_SECTOR_BYTES = 4096 };
 
-/* Where the kinds have what; offsets in bytes from the disk's start, 0 for what a kind does not have. */
+/*
+ * The superblock layout of each file system. Offsets are in bytes from the start of the disk; 0 means that the field does not
+ * exist.
+ */
 static const struct kind {
     const char *type;
     const char *magic;
@@ -19,7 +22,7 @@ static const struct kind {
     long label_at;
     size_t label_bytes;
 } kinds[] = {
-    {"ext4", "\x53\xef", 0x438, 0x468, 0x478, 16}, /* ext2 and ext3 as well: its driver takes them. */
+    {"ext4", "\x53\xef", 0x438, 0x468, 0x478, 16}, /* Its driver also mounts ext2 and ext3. */
     {"xfs", "XFSB", 0, 32, 108, 12},
     {"btrfs", "_BHRfS_M", 0x10040, 0x10020, 0x1012b, 256},
     {"squashfs", "hsqs", 0, 0, 0, 0},
@@ -63,7 +66,7 @@ bool superblock_read(int fd, struct superblock *block) {
         if (kind->label_at != 0 && !bytes_at(fd, kind->label_at, block->label, kind->label_bytes)) {
             block->label[0] = 0;
         }
-        /* One of ISO 9660 has blanks behind it. */
+        /* ISO 9660 pads labels with spaces. */
         for (size_t n = strlen(block->label); n > 0 && block->label[n - 1] == ' '; n--) {
             block->label[n - 1] = 0;
         }

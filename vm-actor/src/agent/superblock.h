@@ -7,14 +7,14 @@
 enum { UUID_TEXT = 37, LABEL_TEXT = 257 };
 
 struct superblock {
-    const char *type; /* as mount takes it */
+    const char *type; /* as for mount(2) */
     char uuid[UUID_TEXT]; /* "" when it has none */
     char label[LABEL_TEXT];
 };
 
-/* false when it is of no kind that is known here. */
+/* Returns false if the file system type is unknown. */
 bool superblock_read(int fd, struct superblock *block);
-/* As PARTUUID= writes it, of a partition of that number of a disk with a GPT or an MBR; false when there is none. */
+/* Formats the PARTUUID of a partition on a GPT or MBR disk. Returns false if there is none. */
 bool partition_uuid(int fd, unsigned long partition, unsigned long sector_bytes, char uuid[UUID_TEXT]);
 
 #endif

@@ -115,7 +115,7 @@ static void network(struct fields *fields) {
     metric(fields, "network_sent_bytes", sent);
 }
 
-/* CurrEstab, the ninth figure of the second line that begins so. */
+/* Reads CurrEstab, the ninth number on the second "Tcp:" line. */
 static void connections(struct fields *fields) {
     FILE *in = fopen("/proc/net/snmp", "re");
     char line[LINE_BYTES];
@@ -175,7 +175,7 @@ void call(const struct frame *frame) {
         break;
     case OP_SET_TIME:
         set_time(frame);
-        hold_release(); /* The last of what any host says to a machine that has gone on. */
+        hold_release(); /* Every host sets the time last after a resume. */
         break;
     case OP_HOLD:
         if (hold_begin()) {

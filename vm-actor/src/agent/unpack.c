@@ -20,11 +20,11 @@ static struct {
     int fd; /* -1: none */
     bool in_place;
     char path[PATH_MAX];
-    char part[PATH_MAX]; /* its name until it is whole; "" while it has none */
+    char part[PATH_MAX]; /* temporary name; "" while the file is unnamed */
     off_t at;
 } file = {.fd = -1};
 
-/* Folders that were made here and not been finished, the last one last. */
+/* A stack of the directories that were created but are not finished yet. */
 static char **made;
 static size_t made_count;
 static size_t made_room;
@@ -59,7 +59,7 @@ static bool make_parents(const char *path) {
     return mkdir(parent, 0755) == 0 || (errno == ENOENT && make_parents(parent) && mkdir(parent, 0755) == 0);
 }
 
-/* Only root gives files away: for others they stay their own. */
+/* Only root can change a file's owner. Other users keep the files as their own. */
 static bool set_owner(int fd, const char *path, const struct frame *entry) {
     struct field owner;
     return geteuid() != 0 || !find_field(entry, T_OWNER, &owner)
@@ -67,7 +67,7 @@ static bool set_owner(int fd, const char *path, const struct frame *entry) {
                AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW) == 0;
 }
 
-/* Owner first: that takes some of the permissions away. */
+/* The owner comes first, because changing it clears some permission bits. */
 static bool set_owner_and_mode(int fd, const struct frame *entry) {
     return set_owner(fd, "", entry) && fchmod(fd, (mode_t)(number_field(entry, T_MODE, 0644) & MODES)) == 0;
 }
@@ -80,7 +80,7 @@ static void times_of(const struct frame *entry, struct timespec times[2]) {
     };
 }
 
-/* Devices, files of /sys and files that something is mounted on cannot be replaced: they are written to. */
+/* Devices, files in /sys and mount points cannot be replaced, so they are written in place. */
 static bool is_written_in_place(const char *path, const char *folder) {
     struct stat there;
     struct stat around;
@@ -105,7 +105,7 @@ static bool file_begin(const char *path) {
         if (file.fd >= 0) {
             return true;
         }
-        /* Not every filesystem has files without a name. */
+        /* Not every file system supports unnamed temporary files. */
         if (snprintf(file.part, sizeof file.part, "%s/.%d.part", folder, getpid()) < (int)sizeof file.part) {
             leftovers_note(LEFT_PART, file.part);
             file.fd = open(file.part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -124,7 +124,7 @@ static bool file_begin(const char *path) {
     return file.fd >= 0 || failed("write", path);
 }
 
-/* Gives a file without a name its own, in place of what has it now. */
+/* Gives the temporary file its final name, replacing any existing file. */
 static bool give_name(void) {
     if (file.part[0] == 0) {
         char self[64];
@@ -149,7 +149,7 @@ static bool give_name(void) {
     return rename(file.part, file.path) == 0;
 }
 
-/* What a file is to have is told before what is in it. */
+/* The current file's metadata, which arrives before its content. */
 static struct fields wanted;
 
 static bool file_end(void) {
@@ -193,7 +193,7 @@ static bool file_hole(const struct frame *record) {
         errno = EFBIG;
         return failed("write", file.path);
     }
-    /* What is there already, as on a disk, has bytes where the hole is. */
+    /* A target that is written in place, such as a disk, has old data where the hole is. */
     static const uint8_t zeros[MAX_PAYLOAD];
     while (file.in_place && length > 0) {
         uint32_t n = length < sizeof zeros ? (uint32_t)length : (uint32_t)sizeof zeros;
@@ -209,7 +209,7 @@ static bool file_hole(const struct frame *record) {
     return lseek(file.fd, file.at, SEEK_SET) >= 0 || failed("write", file.path);
 }
 
-/* A folder comes before and, finished, behind what is in it. One that was there stays as it was. */
+/* A directory's entry arrives twice, before and after its contents. An existing directory keeps its metadata. */
 static bool folder(const char *path, const struct frame *entry) {
     if (number_field(entry, T_CODE, 0) == 0) {
         struct stat status;
@@ -240,7 +240,7 @@ static bool folder(const char *path, const struct frame *entry) {
     return done;
 }
 
-/* A link, or another name of a file; takes the place of what is no folder. */
+/* Creates a symbolic or hard link, replacing anything but a directory. */
 static bool name(const char *path, const struct frame *entry, bool symbolic) {
     char *to = text_field(entry, symbolic ? T_LINK : T_SAME);
     int made_it = -1;
@@ -284,7 +284,7 @@ static bool entry_begin(const struct frame *entry) {
     return done;
 }
 
-/* What is there, by the name that it has without links, or whether something can be there. */
+/* Describes the destination to the host: its resolved path if it exists, and otherwise whether it can be created. */
 static bool tell_place(const char *path) {
     static struct fields fields;
     struct stat status;

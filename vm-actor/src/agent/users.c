@@ -9,7 +9,7 @@
 
 enum { FIELDS = 7, LINE_BYTES = 4096 };
 
-/* Splits a line at its colons, in place; gives how many parts it has, up to FIELDS. */
+/* Splits a line at its colons, in place. Returns the number of parts, at most FIELDS. */
 static int split(char *line, char *parts[FIELDS]) {
     int n = 0;
     line[strcspn(line, "\n")] = 0;
@@ -34,7 +34,7 @@ static bool number(const char *text, unsigned int *value) {
     return true;
 }
 
-/* Finds the line of a file whose first part is `name`, or whose third is the number. */
+/* Finds the line whose first field is `name`, or whose third field is that numeric id. */
 static bool find(const char *file, const char *name, char *line, char *parts[FIELDS], int needed) {
     FILE *in = fopen(file, "re");
     bool found = false;
@@ -83,7 +83,7 @@ bool user_find(const char *text, struct user *user) {
     if (find("/etc/passwd", name, line, parts, FIELDS) && number(parts[2], &user->uid) && number(parts[3], &user->gid)) {
         user->home = strdup(parts[5]);
         if (user->uid != 0) {
-            user->groups[user->group_count++] = user->gid; /* As every login has it. */
+            user->groups[user->group_count++] = user->gid; /* As in a normal login. */
         }
         char *login = strdup(parts[0]);
         add_groups(user, login);

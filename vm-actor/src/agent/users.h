@@ -15,10 +15,10 @@ struct user {
     int group_count;
 };
 
-/* By name or number, with :GROUP behind it if another group is wanted; an unknown number is one too. */
+/* Looks up USER or USER:GROUP, by name or id. An unknown numeric id is accepted. */
 bool user_find(const char *text, struct user *user);
 void user_free(struct user *user);
-/* Gives this process to the user. */
+/* Switches this process to the user. */
 bool user_become(const struct user *user);
 
 #endif

@@ -21,7 +21,7 @@ enum { MAX_VOLUMES = 8, SERIAL_BYTES = 20, MAX_PATH = 4096, DEVICE_BYTES = 320, 
 static const char disk_type[] = "ext4";
 static const char folder_type[] = "virtiofs";
 
-/* What is mounted already: a host that has lost count asks again. */
+/* The mounted volumes, because the host may repeat a request. */
 static struct volume {
     char serial[SERIAL_BYTES + 1];
     char *path;
@@ -38,7 +38,7 @@ static bool is_at_or_below(const char *path, const char *folder) {
     return strncmp(path, folder, length) == 0 && (path[length] == 0 || path[length] == '/');
 }
 
-/* Absolute, with neither empty names nor dots, and nothing that the system is made of. */
+/* Whether a path is a valid mount point: absolute, without empty, "." or ".." components, and not a system directory. */
 static bool is_place(const char *path) {
     static const char *const system_folders[] = {"/proc", "/sys", "/dev", "/run"};
     if (path == NULL || path[0] != '/' || strlen(path) >= MAX_PATH) {
@@ -90,7 +90,7 @@ static bool find_disk(const char *serial, char path[DEVICE_BYTES]) {
     return found;
 }
 
-/* A disk may show up a moment after the root did. */
+/* A disk may appear shortly after the root disk. */
 static bool await_disk(const char *serial, char path[DEVICE_BYTES]) {
     int64_t end = now_ms() + WAIT_MS;
     struct timespec step = {.tv_nsec = STEP_MS * 1000000L};
@@ -116,7 +116,7 @@ static bool is_empty(int folder) {
     return all != NULL && entries <= 2;
 }
 
-/* A volume with nothing in it belongs to whom the image's folder does that it covers. */
+/* An empty volume gets the owner of the directory that it covers. */
 static void give_owner(const char *path, const struct stat *covered) {
     int folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (folder >= 0 && is_empty(folder)
@@ -128,7 +128,7 @@ static void give_owner(const char *path, const struct stat *covered) {
     }
 }
 
-/* As mount_disk. A folder of the host belongs to whom it does there. */
+/* Like mount_disk, for a host directory, which keeps its owner on the host. */
 static const char *mount_folder(const char *tag, const char *path, bool read_only) {
     if (!folders_make(path)) {
         return "cannot create the mount point";
@@ -139,7 +139,7 @@ static const char *mount_folder(const char *tag, const char *path, bool read_onl
     return errno == ENODEV ? "this guest's kernel has no virtiofs" : "the VM has no such virtio-fs device";
 }
 
-/* What went wrong, with errno; NULL when it is mounted. */
+/* Returns NULL on success. Otherwise returns the problem and sets errno. */
 static const char *mount_disk(const char *serial, const char *path, bool read_only) {
     char disk[DEVICE_BYTES];
     struct stat covered;

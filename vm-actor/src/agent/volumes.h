@@ -4,7 +4,7 @@
 
 #include "agent.h"
 
-/* Operation 10. */
+/* Handles operation 10, which mounts a volume or a host directory. */
 void volume_mount(const struct frame *frame);
 
 #endif

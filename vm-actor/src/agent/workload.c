@@ -17,9 +17,9 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Who listens to it, and may write to it. */
+/* A client that is attached to the main command. */
 struct attach {
-    uint64_t at; /* what is sent next, counted from the workload's first byte */
+    uint64_t at; /* offset of the next output byte to send */
     bool end_of_input;
     uint8_t input[WINDOW_BYTES];
     size_t input_length;
@@ -27,13 +27,13 @@ struct attach {
 
 static enum { NONE, RUNNING, EXITED } state;
 static struct process process;
-static bool ended; /* the process; what is in its pipes may be left */
-static int how;    /* it ended */
+static bool ended; /* the process has exited, but its pipes may still hold output */
+static int how;    /* wait status */
 static uint64_t console_at;
 
 static void nothing(void *context, short events) {
     (void)context;
-    (void)events; /* What is to be done is done before the next wait. */
+    (void)events; /* The work is done before the next poll. */
 }
 
 static struct attach *attach_at(size_t index) {
@@ -50,7 +50,7 @@ void workload_start(const struct frame *frame) {
     struct plan plan;
     if (plan_read(frame, &plan)) {
         if (plan.folder != NULL) {
-            folders_make(plan.folder); /* Where it cannot be made, the start tells why. */
+            folders_make(plan.folder); /* If this fails, the start reports why. */
         }
         const char *wrong = secrets_write(frame, &plan.user);
         if (wrong != NULL) {
@@ -109,7 +109,7 @@ void attach_close(struct stream *stream) {
 
 void attach_input(struct stream *stream, const uint8_t *bytes, size_t length) {
     struct attach *attach = stream->state;
-    memcpy(attach->input + attach->input_length, bytes, length); /* No more than the credit that was given. */
+    memcpy(attach->input + attach->input_length, bytes, length); /* The data fits, because the host may not exceed its credit. */
     attach->input_length += length;
 }
 
@@ -128,7 +128,7 @@ void workload_resize(uint16_t columns, uint16_t rows) {
     process_resize(&process, columns, rows);
 }
 
-/* Gives the workload what was written to it; whether some is left. */
+/* Writes pending input to the main command. Returns whether some is left. */
 static bool pour(void) {
     bool left = false;
     for (size_t i = 0; i < MAX_STREAMS; i++) {
@@ -150,7 +150,7 @@ static bool pour(void) {
     return left;
 }
 
-/* How many bytes more may be kept without losing one that somebody has not got yet. */
+/* Returns how many more bytes the ring can take without overwriting undelivered output. */
 static size_t room(void) {
     uint64_t oldest = process.terminal ? ring_end() : console_at;
     for (size_t i = 0; i < MAX_STREAMS; i++) {
@@ -162,7 +162,7 @@ static size_t room(void) {
     return RING_BYTES - (size_t)(ring_end() - oldest);
 }
 
-/* Takes what it wrote; false at its end. */
+/* Reads the main command's output into the ring. Returns false at the end of the output. */
 static bool take(int fd, bool errors) {
     size_t left = room();
     while (left > 0) {

@@ -4,7 +4,7 @@
 
 #include "agent.h"
 
-/* Operations 8 and 9. */
+/* Handle operations 8 and 9, which start the main command and report its state. */
 void workload_start(const struct frame *frame);
 void workload_status(const struct frame *frame);
 
@@ -16,15 +16,15 @@ void attach_close(struct stream *stream);
 void workload_signal(uint32_t signal);
 void workload_resize(uint16_t columns, uint16_t rows);
 
-/* Takes what it writes, as far as all take it who listen, and hands it on. */
+/* Reads the main command's output and forwards it, at the pace of the slowest reader. */
 void workload_go_on(void);
-/* That process ended; whether it was this one. */
+/* Handles a process exit. Returns whether the process was the main command. */
 bool workload_ended(pid_t pid, int status);
-/* Sends a signal to its first process alone. */
+/* Sends a signal to the main command's process, but not to its children. */
 void workload_ask_to_end(uint32_t signal);
-/* Whether it was started, and its process has not ended. */
+/* Whether the main command has started and not exited. */
 bool workload_is_running(void);
-/* Whether it was started, and has ended and written all. */
+/* Whether the main command has exited and all of its output has been read. */
 bool workload_is_over(void);
 
 #endif

@@ -25,7 +25,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#ifndef USERFAULTFD_IOC_NEW /* Headers from before Linux 6.1. */
+#ifndef USERFAULTFD_IOC_NEW /* Missing from headers before Linux 6.1. */
 #define USERFAULTFD_IOC_NEW _IO(0xAA, 0)
 #endif
 
@@ -61,7 +61,7 @@ static void map_pieces(struct arrival *a, uint32_t first, uint32_t end) {
   memset(a->state + first, MAPPED, end - first);
 }
 
-/* Whether any piece is newly waited for. */
+/* Records page faults. Returns whether a new piece was requested. */
 static bool note_faults(struct arrival *a) {
   uint32_t before = a->awaited_count;
   struct uffd_msg fault;
@@ -72,7 +72,7 @@ static bool note_faults(struct arrival *a) {
       a->awaited[a->awaited_count++] = (uint32_t)piece;
     }
   }
-  /* What a full disk does not take comes in its turn. */
+  /* If the disk is full and the request cannot be written, the piece is still fetched in its normal order. */
   return a->awaited_count > before && write(a->wanted, a->awaited + before, (a->awaited_count - before) * sizeof(uint32_t)) > 0;
 }
 
@@ -135,7 +135,7 @@ static bool open_here(struct arrival *a, const char *path) {
   return a->here[PIECES_AT];
 }
 
-/* By the device: the system call leaves faults of the kernel, such as KVM's, to who has a capability. */
+/* Uses /dev/userfaultfd, because the system call needs a capability to catch faults in the kernel, such as KVM's. */
 static bool catch_faults(struct arrival *a) {
   int device = open("/dev/userfaultfd", O_RDWR | O_CLOEXEC);
   if (device < 0) return false;
@@ -148,7 +148,7 @@ static bool catch_faults(struct arrival *a) {
       && mmap(a->ram, a->bytes, PROT_READ | PROT_WRITE, flags, -1, 0) != MAP_FAILED && ioctl(a->faults, UFFDIO_REGISTER, &all) == 0;
 }
 
-/* To have the kernel wait at will serves attacks on it. The worker's own filter refuses other ABIs. */
+/* Stalling the kernel at will helps exploits, so userfaultfd is restricted. The worker's own seccomp filter rejects other ABIs. */
 int never_again(void) {
   struct sock_filter steps[] = {
       BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
@@ -168,7 +168,7 @@ int never_again(void) {
 }
 
 static bool start(struct arrival *a) {
-  map_pieces(a, 0, 1); /* By it a worker finds the RAM in its QEMU. */
+  map_pieces(a, 0, 1); /* The worker finds the RAM in its QEMU by this mapping. */
   sigset_t all, before;
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, &before);

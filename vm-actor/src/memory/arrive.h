@@ -4,16 +4,18 @@
 
 struct arrival;
 
-/* Replaces `bytes` at `ram`, which nobody has written to, by a private mapping of `base` in which whoever touches a piece waits until
-   `here` has it. The pieces that are touched are added to `wanted`. With `once` this process can never do the like again.
-   Gives NULL and errno if it fails; `ram` is of no use then. */
+/*
+ * Replaces the unwritten `bytes` at `ram` with a private mapping of `base`. A thread that touches a piece blocks until the file
+ * `here` lists it, and touched pieces are appended to the file `wanted`. With `once`, this process can never set up such a
+ * mapping again. On failure, returns NULL, sets errno and leaves `ram` unusable.
+ */
 struct arrival *arrival_begin(char *ram, size_t bytes, const char *base, const char *here, const char *wanted, int once);
 
-/* Whether all is mapped, and nothing is done any more. */
+/* Whether all pieces are mapped and loading has finished. */
 int arrival_is_whole(struct arrival *arrival);
 
-/* Frees it, once nobody uses the RAM, and before that is unmapped. */
+/* Frees the loader. Call after the last use of the RAM and before unmapping it. */
 void arrival_end(struct arrival *arrival);
 
-/* Leaves this process nothing of userfaultfd but to wake threads, and no way to write into others. Gives 0 if it fails. */
+/* Restricts this process's use of userfaultfd to waking threads, and forbids writing to other processes. Returns 0 on failure. */
 int never_again(void);

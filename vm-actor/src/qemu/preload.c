@@ -45,7 +45,7 @@ typedef int opener(const char *, int, ...);
 typedef int connecter(int, const struct sockaddr *, socklen_t);
 typedef ssize_t sender(int, const void *, size_t, int, const struct sockaddr *, socklen_t);
 
-/* What headers from before Linux 6.7 lack. */
+/* Missing from headers before Linux 6.7. */
 enum { USER_MODE_ONLY = 1, FEATURE_WP_SHMEM = 1 << 12, FEATURE_WP_ASYNC = 1 << 15 };
 
 static int ram_fd = -1;
@@ -72,7 +72,7 @@ static void send_file(int to, int file, void *ram) {
   sendmsg(to, &message, MSG_NOSIGNAL);
 }
 
-/* A worker that gets none finds written pages by their hashes. */
+/* Sends the worker a userfaultfd. Without one, the worker finds dirty pages by hashing. */
 static void hand_over_watch(void *ram) {
   int faults = syscall(SYS_userfaultfd, O_CLOEXEC | USER_MODE_ONLY);
   if (faults < 0) return;
@@ -164,7 +164,7 @@ int open64(const char *path, int flags, ...) {
   return open_by("open64", path, flags, mode);
 }
 
-/* What programs that were built with _FORTIFY_SOURCE call when the flags are not known beforehand. */
+/* Programs built with _FORTIFY_SOURCE call these when the flags are not known at compile time. */
 int __open_2(const char *path, int flags) { return open_by("open", path, flags, 0); }
 
 int __open64_2(const char *path, int flags) { return open_by("open64", path, flags, 0); }
@@ -173,7 +173,7 @@ static int is_loopback(uint32_t address) {
   return address == INADDR_ANY || address >> 24 == IN_LOOPBACKNET;
 }
 
-/* Whether an address is the host itself, seen from the host. */
+/* Whether an address refers to the host itself. */
 static int is_host(const struct sockaddr *to, socklen_t length, int *port) {
   if (to && to->sa_family == AF_INET && length >= sizeof(struct sockaddr_in)) {
     const struct sockaddr_in *in = (const struct sockaddr_in *)to;
@@ -211,7 +211,7 @@ ssize_t sendto(int fd, const void *bytes, size_t count, int flags, const struct 
   return ((sender *)dlsym(RTLD_NEXT, "sendto"))(fd, bytes, count, flags, to, length);
 }
 
-/* What GLib has of files that are mapped; QEMU takes kernel and initrd by it, and writes to neither. */
+/* GLib's GMappedFile. QEMU maps the kernel and the initrd with it, and writes to neither. */
 typedef struct mapped_file mapped_file;
 typedef mapped_file *mapper(const char *, int, void **);
 typedef mapped_file *fd_mapper(int, int, void **);
@@ -225,7 +225,7 @@ static struct {
 } files[MAX_FILES];
 static int file_count;
 
-/* A guest that boots slowly has read them by the last look. */
+/* Releases the pages several times, because a slow guest may read them late. */
 static void *let_go(void *nothing) {
   for (int look = 1; look <= LOOKS; look++) {
     sleep(look * LOOK_SECONDS);
@@ -235,11 +235,11 @@ static void *let_go(void *nothing) {
   return nothing;
 }
 
-/* On the thread that QEMU starts with. */
+/* Runs on QEMU's main thread. */
 static mapped_file *remember(mapped_file *file) {
   char *begin = file ? ((contents_getter *)dlsym(RTLD_NEXT, "g_mapped_file_get_contents"))(file) : NULL;
   if (!begin || (uintptr_t)begin % PAGE_BYTES || file_count == MAX_FILES) return file;
-  /* Else something else may lie there one day. */
+  /* Keep a reference, so that the address range is never reused for something else. */
   ((keeper *)dlsym(RTLD_NEXT, "g_mapped_file_ref"))(file);
   files[file_count].begin = begin;
   files[file_count].length = ((length_getter *)dlsym(RTLD_NEXT, "g_mapped_file_get_length"))(file);

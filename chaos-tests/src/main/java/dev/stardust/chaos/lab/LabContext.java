@@ -125,7 +125,7 @@ public final class LabContext implements AutoCloseable {
         }
     }
 
-    /** What all guests wrote to their serial ports, with the guest's name before each line. */
+    /** Returns the serial console output of all guests, each line prefixed with the guest's name. */
     List<String> consoles() {
         synchronized (guests) {
             return Stream.concat(

@@ -48,7 +48,7 @@ public final class Network implements AutoCloseable {
 
         /** Bytes that this host has sent so far. */
         public long sentBytes() {
-            // What the host sends is what the bridge's end of the pair receives.
+            // The counter is on the bridge's end of the veth pair, which receives the bytes that this host sends.
             return counter("rx_bytes");
         }
 

@@ -19,7 +19,7 @@ public final class GuestRunner {
 
     private GuestRunner() {}
 
-    /** What this host's KVM supports. The probe runs once. */
+    /** Returns the capabilities of this host's KVM. The probe runs once. */
     public static synchronized KvmSupport kvm() {
         if (kvm == null) {
             String allowed = System.getenv().getOrDefault("STARDUST_HYPERVISOR", Hypervisor.AUTO.label());

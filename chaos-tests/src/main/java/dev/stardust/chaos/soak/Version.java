@@ -38,7 +38,7 @@ public record Version(Path home, String classPath) {
         return new Version(folder.toAbsolutePath(), Files.readString(classPath).strip());
     }
 
-    /** Builds a commit of this repository in a new folder, which takes minutes. */
+    /** Builds a commit of this repository in a new directory, which takes minutes. */
     public static Version build(String commit, Path folder) throws IOException {
         External.run(GIT_S, List.of("git", "clone", "-q", Installation.home().toString(), folder.toString()));
         External.run(GIT_S, List.of("git", "-C", folder.toString(), "checkout", "-q", commit));

@@ -45,13 +45,13 @@ final class FileNode {
     private long gid;
     private long modifiedS;
 
-    /** Of a symbolic link. */
+    /** The target, if this is a symbolic link. */
     private String target = "";
 
-    /** Of a regular file. */
+    /** The content, if this is a regular file. */
     private Content content = Content.NONE;
 
-    /** Of a device. */
+    /** The device numbers, if this is a device. */
     private int major;
 
     private int minor;

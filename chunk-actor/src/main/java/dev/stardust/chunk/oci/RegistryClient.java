@@ -58,7 +58,10 @@ final class RegistryClient {
     private final Http requests;
     private final Authorization authorization;
 
-    /** Of the hosts that the registry redirects to, by origin. Each token goes only to the origin that asked for it. */
+    /**
+     * Authorizations for the hosts that the registry redirects to, by origin. Each token goes only to the origin that
+     * asked for it.
+     */
     private final Map<String, Authorization> redirected = new ConcurrentHashMap<>();
 
     /**

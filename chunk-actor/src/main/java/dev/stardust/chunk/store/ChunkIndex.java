@@ -54,7 +54,7 @@ final class ChunkIndex {
         return id.w1();
     }
 
-    /** The place of the n-th record (from 0) that may be the chunk's, or 0 when there are no more. */
+    /** Returns the location of the n-th candidate record (from 0) for a chunk, or 0 if there are no more. */
     long find(ChunkId id, int nth) {
         long hash = hash(fingerprint(id));
         return shard(hash).find(hash, fingerprint(id), nth);

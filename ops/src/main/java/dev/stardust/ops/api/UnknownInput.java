@@ -27,7 +27,7 @@ final class UnknownInput {
     private static final int MAX_WARNINGS = 10;
     private static final int MAX_SHOWN = 60;
 
-    /** What other tools call a dry run, in lower case and without separators. */
+    /** Other tools' names for a dry run, in lower case and without separators. */
     private static final Set<String> DRY_RUN_SYNONYMS = Set.of(
             "dry",
             "preview",

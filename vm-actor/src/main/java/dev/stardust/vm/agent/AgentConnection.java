@@ -26,7 +26,11 @@ final class AgentConnection implements AutoCloseable {
 
     /** The host's end of a stream. Called only on the reader thread. */
     interface Stream {
-        /** Takes a frame. @throws IOException when the guest breaks the protocol */
+        /**
+         * Handles a frame.
+         *
+         * @throws IOException if the guest violates the protocol
+         */
         void frame(AgentFrame frame) throws IOException;
 
         /** The connection has closed. This is the last call. */
@@ -180,7 +184,7 @@ final class AgentConnection implements AutoCloseable {
         try {
             channel.close();
         } catch (IOException e) {
-            over.addSuppressed(e); // The descriptor is gone either way.
+            over.addSuppressed(e); // The descriptor is released even if close fails.
         }
     }
 

@@ -100,7 +100,11 @@ final class AgentFields {
         return out.toByteArray();
     }
 
-    /** The fields of a payload. @throws IOException when it is damaged */
+    /**
+     * Parses the fields of a payload.
+     *
+     * @throws IOException if the payload is malformed
+     */
     static List<Field> parse(byte[] payload) throws IOException {
         ByteBuffer in = ByteBuffer.wrap(payload).order(ByteOrder.LITTLE_ENDIAN);
         List<Field> fields = new ArrayList<>();

@@ -37,7 +37,7 @@ record AgentFrame(int type, int stream, byte[] payload) {
     static final int CLOSE = 11;
     static final int ATTACH = 13;
 
-    // From both.
+    // In both directions.
     static final int CREDIT = 8;
     static final int HOLE = 12;
 
@@ -50,7 +50,7 @@ record AgentFrame(int type, int stream, byte[] payload) {
     static final int DONE = 70;
     static final int FAILED = 71;
 
-    /** The frame as it is sent. */
+    /** Returns the wire form. */
     byte[] encode() {
         if (payload.length > MAX_PAYLOAD_BYTES) {
             throw new IllegalArgumentException("a payload of " + payload.length + " bytes does not fit in a frame");
@@ -64,7 +64,11 @@ record AgentFrame(int type, int stream, byte[] payload) {
                 .array();
     }
 
-    /** The payload as one unsigned number of four bytes. @throws IOException when it is none */
+    /**
+     * Returns the payload as an unsigned 4-byte number.
+     *
+     * @throws IOException if it has another length
+     */
     long number() throws IOException {
         if (payload.length != Integer.BYTES) {
             throw new IOException("expected a 4-byte number, got " + payload.length + " bytes");
@@ -73,7 +77,11 @@ record AgentFrame(int type, int stream, byte[] payload) {
                 ByteBuffer.wrap(payload).order(ByteOrder.LITTLE_ENDIAN).getInt());
     }
 
-    /** The payload as one number of eight bytes, not negative. @throws IOException when it is none */
+    /**
+     * Returns the payload as a non-negative 8-byte number.
+     *
+     * @throws IOException if it is not such a number
+     */
     long longNumber() throws IOException {
         long n = payload.length == Long.BYTES
                 ? ByteBuffer.wrap(payload).order(ByteOrder.LITTLE_ENDIAN).getLong()
@@ -98,7 +106,7 @@ record AgentFrame(int type, int stream, byte[] payload) {
                 .array();
     }
 
-    /** Cuts a stream of bytes into frames. */
+    /** Splits a byte stream into frames. */
     static final class Reader {
         private final ReadableByteChannel channel;
         private final ByteBuffer buffer = ByteBuffer.allocateDirect(HEADER_BYTES + MAX_PAYLOAD_BYTES)

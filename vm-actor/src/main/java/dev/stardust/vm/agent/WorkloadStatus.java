@@ -12,11 +12,11 @@ import java.util.List;
  */
 public record WorkloadStatus(State state, long pid, ExitStatus exit) {
     public enum State {
-        /** None was started since the guest booted. */
+        /** The command has not been started since the guest booted. */
         NONE,
-        /** It runs. */
+        /** The command is running. */
         RUNNING,
-        /** It has exited, and its output has been read. */
+        /** The command has exited, and its output has been read. */
         EXITED
     }
 

@@ -34,9 +34,9 @@ final class ExtVolume extends VolumeFiles {
     private final long startByte;
 
     /**
-     * The file system at that place of an image.
+     * Opens the file system at that offset in an image.
      *
-     * @param disk a path without question marks, which debugfs would take for options
+     * @param disk a path without question marks, which debugfs treats as the start of options
      */
     ExtVolume(Path disk, long startByte) {
         this.disk = disk;
@@ -97,7 +97,7 @@ final class ExtVolume extends VolumeFiles {
         };
     }
 
-    /** Empty for a long link. */
+    /** Returns empty for a long target, which is not stored in the inode. */
     @Override
     Optional<String> target(Entry link) throws IOException {
         String stat = new String(ask("stat <" + link.at() + ">", 1 << 16), StandardCharsets.UTF_8);

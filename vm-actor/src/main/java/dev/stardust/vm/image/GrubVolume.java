@@ -44,12 +44,12 @@ final class GrubVolume extends VolumeFiles {
         this.top = top;
     }
 
-    /** The device of a partition. */
+    /** Returns GRUB's device name for a partition. */
     static String device(Partition partition) {
         return partition.number() == 0 ? "loop0" : "loop0," + partition.number();
     }
 
-    /** The devices of the logical volumes of a disk. */
+    /** Returns GRUB's device names for a disk's logical volumes. */
     static List<String> logical(Path disk) throws IOException {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ask(disk, in -> copy(in, out, MAX_LISTING_BYTES), "ls");

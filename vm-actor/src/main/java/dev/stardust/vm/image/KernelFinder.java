@@ -230,7 +230,7 @@ final class KernelFinder {
         return versions;
     }
 
-    /** Debian and Ubuntu, Fedora, SUSE, Alpine. */
+    /** Tries the initrd names of Debian and Ubuntu, Fedora, SUSE and Alpine. */
     private static Optional<Entry> initrd(Folder in, String version) {
         if (version.isEmpty()) {
             return Stream.of("initrd.img", "initrd", "initramfs.img", "initramfs")

@@ -64,12 +64,12 @@ public final class KernelImage {
         this.bytes = bytes;
     }
 
-    /** Whether it is a bzImage by its magic number. */
+    /** Whether the file has the bzImage magic number. */
     public boolean isBzImage() {
         return bytes.length >= HEADER_END && buffer().getInt(HEADER_MAGIC) == HDRS;
     }
 
-    /** Whether a file of which the first {@code length} bytes are given is an ELF file by its magic number. */
+    /** Whether the first {@code length} bytes of a file start with the ELF magic number. */
     static boolean startsAsElf(byte[] begin, int length) {
         return length >= Integer.BYTES
                 && ByteBuffer.wrap(begin).order(ByteOrder.LITTLE_ENDIAN).getInt(0) == ELF;

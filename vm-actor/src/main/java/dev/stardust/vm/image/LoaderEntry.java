@@ -55,7 +55,7 @@ record LoaderEntry(String linux, List<String> initrds, String options) {
                 options.toString().strip());
     }
 
-    /** The variables that GRUB keeps in its {@code grubenv}. */
+    /** Parses the variables in GRUB's {@code grubenv} file. */
     static Map<String, String> variables(String grubenv) {
         Map<String, String> variables = new HashMap<>();
         grubenv.lines()

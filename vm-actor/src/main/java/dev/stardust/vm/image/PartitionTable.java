@@ -40,9 +40,9 @@ final class PartitionTable {
     private PartitionTable() {}
 
     /**
-     * The partitions of a disk; empty if it has no table.
+     * Returns a disk's partitions, or an empty list if it has no partition table.
      *
-     * @throws IOException when it has one that is damaged
+     * @throws IOException if the table is damaged
      */
     static List<Partition> read(RawDisk disk) throws IOException {
         if (!disk.has(0, SECTOR_BYTES)) {
@@ -90,7 +90,7 @@ final class PartitionTable {
         return type == 0x05 || type == 0x0f || type == 0x85;
     }
 
-    /** The second copy, in the last sector, is for when the first is damaged. */
+    /** Falls back to the backup GPT in the last sector if the primary one is damaged. */
     private static List<Partition> gpt(RawDisk disk) throws IOException {
         try {
             return gpt(disk, 1);
@@ -150,7 +150,7 @@ final class PartitionTable {
                 guid(entry, 16).toString());
     }
 
-    /** Its first three parts are little-endian, the rest is not. */
+    /** Reads a GUID. Only its first three parts are little-endian. */
     private static UUID guid(ByteBuffer bytes, int at) {
         long high = Integer.toUnsignedLong(bytes.getInt(at)) << 32
                 | Short.toUnsignedLong(bytes.getShort(at + 4)) << 16
@@ -170,7 +170,7 @@ final class PartitionTable {
         }
     }
 
-    /** One of the two copies cannot be used. */
+    /** Thrown when the primary or the backup GPT is unusable. */
     private static final class DamagedTableException extends Exception {
         private static final long serialVersionUID = 1L;
 

@@ -37,7 +37,7 @@ final class RawDisk implements Closeable {
         return at >= 0 && length >= 0 && at <= sizeBytes && length <= sizeBytes - at;
     }
 
-    /** Reads bytes that are in the disk, little-endian. */
+    /** Reads a range of the disk into a little-endian buffer. */
     ByteBuffer read(long at, int length) throws IOException {
         if (!has(at, length)) {
             throw new IOException(

@@ -223,7 +223,7 @@ final class SystemFinder {
         return name.find() ? name.group(1) : "";
     }
 
-    /** The path of the first process; in merged-usr systems {@code /sbin} is a link. */
+    /** Returns the path of the init program. With a merged /usr, {@code /sbin} is a link. */
     private static String init(Volume volume) throws IOException {
         return hasAny(volume, "sbin/init", "usr/sbin/init") ? "/sbin/init" : null;
     }

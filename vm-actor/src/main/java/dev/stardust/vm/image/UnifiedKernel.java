@@ -72,7 +72,7 @@ final class UnifiedKernel {
         return sections.containsKey(section);
     }
 
-    /** A section that is a text; empty if it is missing or too long. */
+    /** Returns a section as text, or an empty string if it is missing or too long. */
     String text(String section, int maxBytes) throws IOException {
         Range range = sections.get(section);
         if (range == null || range.length() > maxBytes) {
@@ -84,7 +84,7 @@ final class UnifiedKernel {
         }
     }
 
-    /** Writes a section that is there into a new file. */
+    /** Copies an existing section to a new file. */
     void copy(String section, Path to) throws IOException {
         Range range = sections.get(section);
         try (FileChannel in = FileChannel.open(file);

@@ -20,7 +20,7 @@ abstract class VolumeFiles {
     /** Lists a directory. Returns an empty list if it does not exist. */
     abstract List<Entry> list(String path) throws IOException;
 
-    /** The file of that path. */
+    /** Looks up the entry at that path. */
     abstract Optional<Entry> find(String path) throws IOException;
 
     /** Returns the target of a link, if it can be determined. */
@@ -56,7 +56,7 @@ abstract class VolumeFiles {
         }
     }
 
-    /** The text of a small file. */
+    /** Reads a small file as text. */
     final String text(Entry file, int maxBytes) throws IOException {
         requireSize(file, maxBytes);
         ByteArrayOutputStream out = new ByteArrayOutputStream();

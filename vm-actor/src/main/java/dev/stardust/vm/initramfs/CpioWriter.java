@@ -20,7 +20,7 @@ public final class CpioWriter implements AutoCloseable {
     private final OutputStream out;
     private int inode = 1;
 
-    /** Writes to that stream. */
+    /** Creates a writer that writes the archive to {@code out}. */
     public CpioWriter(OutputStream out) {
         this.out = out;
     }

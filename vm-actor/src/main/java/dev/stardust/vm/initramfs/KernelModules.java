@@ -116,13 +116,13 @@ public final class KernelModules {
         return text.isBlank() ? List.of() : List.of(text.strip().split("\\s+"));
     }
 
-    /** The name that the kernel has for the module in a file: {@code kvm_amd} for {@code kernel/.../kvm-amd.ko}. */
+    /** Returns the module name for a file: {@code kvm_amd} for {@code kernel/.../kvm-amd.ko}. */
     private static String name(String file) {
         String last = file.substring(file.lastIndexOf('/') + 1);
         return last.replaceFirst("\\.ko.*", "").replace('-', '_');
     }
 
-    /** Where they are: {@code lib/modules/VERSION}. */
+    /** Returns the {@code lib/modules/VERSION} directory. */
     public Path folder() {
         return folder;
     }
@@ -138,8 +138,7 @@ public final class KernelModules {
     }
 
     /**
-     * The order in which modules can be loaded: each once, after all that it needs. What is built into the kernel is left
-     * out.
+     * Returns the load order: each module once, after its dependencies. Built-in modules are omitted.
      *
      * @throws IOException if the kernel has no such module
      */

@@ -18,12 +18,12 @@ final class ModuleFile {
 
     private ModuleFile() {}
 
-    /** Opens what decompresses a stream. */
+    /** Wraps a stream in a decompressor. */
     private interface Opener {
         InputStream open(InputStream in) throws IOException;
     }
 
-    /** What is in a file {@code .ko}, {@code .ko.xz}, {@code .ko.zst} or {@code .ko.gz}. */
+    /** Returns the decompressed content of a {@code .ko}, {@code .ko.xz}, {@code .ko.zst} or {@code .ko.gz} file. */
     static byte[] read(Path file) throws IOException {
         String name = file.getFileName().toString();
         Opener opener = name.endsWith(".xz")

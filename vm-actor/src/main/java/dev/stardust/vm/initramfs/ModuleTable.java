@@ -57,7 +57,7 @@ record ModuleTable(Map<String, String> files, List<String> lines) {
     /** The agent's limit. */
     private static final int MAX_PATTERN_CHARACTERS = 200;
 
-    /** Those of the wanted modules that the kernel has and that are not built in. */
+    /** Builds the table from the wanted modules that this kernel has as loadable files. */
     static ModuleTable of(KernelModules kernel) throws IOException {
         Map<String, String> files = new LinkedHashMap<>();
         List<String> lines = new ArrayList<>();

@@ -60,7 +60,7 @@ final class Dnsmasq {
                 "--pid-file=" + folder.resolve("pid"));
     }
 
-    /** One line for each guest; a VM's first interface has its name. */
+    /** Builds dnsmasq's hosts file, with one line per interface. A VM's first interface gets the VM's name. */
     static String hosts(List<GuestNic> nics) {
         StringBuilder text = new StringBuilder();
         Set<String> named = new HashSet<>();
@@ -84,7 +84,7 @@ final class Dnsmasq {
             return;
         }
         running.ifPresent(PidFile::end);
-        runner.run(command, ""); // It returns when the server is ready.
+        runner.run(command, ""); // dnsmasq returns once it is ready.
     }
 
     private void writeHosts(String text) {

@@ -44,7 +44,7 @@ final class FirewallStatus {
         try {
             return runner.run(command, "");
         } catch (NetworkException e) {
-            return ""; // Without the program there are no rules of its kind.
+            return ""; // If the tool is missing, it has no rules to check.
         }
     }
 

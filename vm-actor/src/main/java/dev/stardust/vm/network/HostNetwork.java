@@ -260,7 +260,7 @@ public final class HostNetwork implements AutoCloseable {
         return HostLinks.taps(runner).names().stream().filter(name -> name.startsWith(tapPrefix));
     }
 
-    /** Deletes those of the taps that exist. */
+    /** Deletes these taps, ignoring any that do not exist. */
     private void deleteTaps(List<String> taps) {
         try {
             deleteAll(taps);

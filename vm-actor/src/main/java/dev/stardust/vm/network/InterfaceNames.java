@@ -35,7 +35,7 @@ final class InterfaceNames {
         return "sd" + Sha256.of(nodeId).substring(0, NODE_DIGITS) + "t";
     }
 
-    /** The first name of a tap that is not taken. */
+    /** Returns the first unused tap name. */
     static String freeTap(String prefix, Set<String> taken) {
         for (int i = 0; i < MAX_TAPS; i++) {
             if (!taken.contains(prefix + i)) {

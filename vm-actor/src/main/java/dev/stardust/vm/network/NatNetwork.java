@@ -88,7 +88,10 @@ final class NatNetwork {
                 .equals("table ip " + NatRules.table(settings.bridge())));
     }
 
-    /** Removes what {@link #make} made, or what is left of it; nothing if the bridge of that name is another's. */
+    /**
+     * Removes whatever remains of the resources that {@link #make} created. Does nothing if the bridge belongs to
+     * someone else.
+     */
     void remove(HostLinks bridges, String forwardingBefore) {
         String bridge = settings.bridge();
         boolean present = bridges.has(bridge);

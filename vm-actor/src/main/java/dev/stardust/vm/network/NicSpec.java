@@ -41,7 +41,7 @@ public record NicSpec(String bridge, String mac, int mtu, List<PortForward> port
         return new NicSpec(null, null, DEFAULT_MTU, List.of());
     }
 
-    /** A network on an existing bridge. */
+    /** Returns an interface on an existing bridge. */
     public static NicSpec bridged(String bridge) {
         return new NicSpec(bridge, null, DEFAULT_MTU, List.of());
     }

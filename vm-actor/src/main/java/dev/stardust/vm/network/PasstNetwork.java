@@ -54,7 +54,7 @@ final class PasstNetwork {
             throw new NetworkException("cannot create " + folder + ": " + e.getMessage(), e);
         }
         try {
-            runner.run(command(nic, ProcessUser.id()), ""); // It returns when passt is in the background.
+            runner.run(command(nic, ProcessUser.id()), ""); // passt returns once it runs in the background.
         } catch (NetworkException e) {
             throw Files.exists(APPARMOR) && e.getMessage().contains("Permission denied") ? refused(folder, e) : e;
         }

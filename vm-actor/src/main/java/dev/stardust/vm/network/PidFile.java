@@ -24,7 +24,7 @@ public final class PidFile {
         }
     }
 
-    /** Arguments of a process, each of which ends with a NUL (proc(5)); none if it is gone. */
+    /** Returns a process's arguments from /proc, or an empty list if it has exited. */
     static List<String> commandLine(long pid) {
         try {
             byte[] bytes = Files.readAllBytes(Path.of("/proc", Long.toString(pid), "cmdline"));

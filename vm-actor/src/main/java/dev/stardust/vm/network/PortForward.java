@@ -78,7 +78,7 @@ public record PortForward(int hostPort, int guestPort, String address, String pr
                 .toList();
     }
 
-    /** Its protocol's name. */
+    /** Returns the protocol name, tcp or udp. */
     @JsonIgnore
     public String transport() {
         return isUdp() ? UDP : TCP;
@@ -94,7 +94,7 @@ public record PortForward(int hostPort, int guestPort, String address, String pr
         return address != null && address.startsWith("127.");
     }
 
-    /** Whether it is at all of the host's addresses. */
+    /** Whether the port is published on all of the host's addresses. */
     boolean everywhere() {
         return address == null || address.equals(EVERYWHERE);
     }

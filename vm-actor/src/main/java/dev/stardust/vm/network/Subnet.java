@@ -24,9 +24,9 @@ public record Subnet(int address, int prefixLength) {
     }
 
     /**
-     * Reads what {@link #toString} writes; an address alone is a range of one.
+     * Parses CIDR notation. An address without a prefix is a /32.
      *
-     * @throws IllegalArgumentException if it is something else
+     * @throws IllegalArgumentException if the text is invalid
      */
     public static Subnet parse(String text) {
         int slash = text.indexOf('/');
@@ -40,7 +40,7 @@ public record Subnet(int address, int prefixLength) {
         return new Subnet(parseAddress(text.substring(0, slash)), Integer.parseInt(bits));
     }
 
-    /** An address like 10.213.0.2 as 32 bits. */
+    /** Parses an address like 10.213.0.2 into 32 bits. */
     static int parseAddress(String text) {
         Matcher matcher = ADDRESS.matcher(text);
         boolean fits = matcher.matches();

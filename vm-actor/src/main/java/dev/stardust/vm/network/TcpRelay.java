@@ -42,7 +42,7 @@ final class TcpRelay implements Closeable {
                     reset(caller);
                 }
             } catch (IOException e) {
-                HostPorts.backOff(); // It is closed, or the process has too many files open.
+                HostPorts.backOff(); // The relay is closed, or the process has too many open files.
             }
         }
         callers.forEach(this::reset);

@@ -132,7 +132,7 @@ final class AgentFuzzTest {
     }
 
     @Property(tries = 300, seed = "1")
-    void bytesAreReadAsFramesOrRefused(@ForAll byte[] bytes) {
+    void arbitraryBytesAreParsedAsFramesOrRejected(@ForAll byte[] bytes) {
         AgentFrame.Reader reader = new AgentFrame.Reader(Channels.newChannel(new ByteArrayInputStream(bytes)));
         int read = 0;
         try {
@@ -217,7 +217,7 @@ final class AgentFuzzTest {
                     try {
                         guest.write(ByteBuffer.wrap(frame));
                     } catch (IOException e) {
-                        break; // We hung up.
+                        break; // The host side closed the connection.
                     }
                 }
                 guest.shutdownOutput();

@@ -184,7 +184,7 @@ final class AgentParsersTest {
     }
 
     @Test
-    void aPartitionHasTheIdOfItsTable() throws Exception {
+    void readsPartitionUuidFromTheTable() throws Exception {
         assertEquals("none  [] 04030201-0605-0807-090a-0b0c0d0e0f10", parsed("d", gpt()));
         ByteBuffer mbr = ByteBuffer.allocate(4096).order(ByteOrder.LITTLE_ENDIAN);
         mbr.putInt(440, 0xcafe1234).put(510, (byte) 0x55).put(511, (byte) 0xaa);
@@ -192,7 +192,7 @@ final class AgentParsersTest {
     }
 
     @Test
-    void aFilesystemHasItsUuidAndLabel() throws Exception {
+    void readsFileSystemUuidAndLabel() throws Exception {
         ByteBuffer ext = ByteBuffer.allocate(4096).order(ByteOrder.LITTLE_ENDIAN);
         ext.putShort(0x438, (short) 0xef53);
         for (int i = 0; i < 16; i++) {

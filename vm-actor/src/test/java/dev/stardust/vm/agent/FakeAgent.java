@@ -62,7 +62,7 @@ public final class FakeAgent implements AutoCloseable {
         return Map.copyOf(secrets);
     }
 
-    /** What was written to the command. */
+    /** Returns the input that the command received. */
     public synchronized String typed() {
         return typed.toString();
     }
@@ -107,7 +107,7 @@ public final class FakeAgent implements AutoCloseable {
                     take(frame);
                 }
             } catch (IOException e) {
-                // The next connection.
+                // Accept the next connection.
             }
         }
     }

@@ -187,7 +187,7 @@ final class GuestAgentTest {
     }
 
     @Test
-    void aCommandThatIsKilledIsGone() throws Exception {
+    void killTerminatesTheCommand() throws Exception {
         Execution sleep = started(GuestCommand.of("sleep", "1000"), new Collected(true));
         sleep.kill();
         assertThrows(AgentException.class, () -> await(sleep.exit()));
@@ -237,7 +237,7 @@ final class GuestAgentTest {
     }
 
     @Test
-    void commandsEndWithTheirConnectionAndTheNextOneIsServed() throws Exception {
+    void disconnectKillsCommandsAndAgentAcceptsNextConnection() throws Exception {
         Execution sleep = started(GuestCommand.of("sleep", "1000"), new Collected(true));
         agent.close();
         assertInstanceOf(AgentException.class, assertThrows(Exception.class, () -> await(sleep.exit())));
@@ -286,7 +286,7 @@ final class GuestAgentTest {
         assertEquals(0, await(agent.upload(empty, dir.resolve("empty2").toString(), io)));
         assertEquals(0, await(agent.download(dir.resolve("empty2").toString(), dir.resolve("empty3"), io)));
         assertEquals(0, Files.size(dir.resolve("empty3")));
-        // A file that was there is replaced.
+        // An existing file is replaced.
         Files.writeString(back, "something else");
         await(agent.download(inGuest.toString(), back, io));
         assertCopied(source, back);

@@ -46,7 +46,7 @@ public final class TestAgent implements AutoCloseable {
         return program;
     }
 
-    /** Starts it as this user. */
+    /** Starts the agent as the current user. */
     static TestAgent start(Path program, Path folder) throws IOException, InterruptedException {
         return start(List.of(), program, folder);
     }

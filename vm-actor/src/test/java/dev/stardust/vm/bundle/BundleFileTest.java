@@ -140,7 +140,7 @@ class BundleFileTest {
     }
 
     @Test
-    void everyDamageIsFound() throws IOException {
+    void detectsEveryCorruption() throws IOException {
         cluster.pack(file, vm, null, SigningKey.make(folder.resolve("alice"), "alice"));
         byte[] good = Files.readAllBytes(file);
         Random random = new Random(1);
@@ -193,7 +193,7 @@ class BundleFileTest {
 
     @Test
     @Timeout(5)
-    void hugeNumbersAreRefusedAtOnce() throws IOException {
+    void rejectsHugeSizesImmediately() throws IOException {
         String json = PackedVm.of(vm, "", false).json();
         for (long length : new long[] {-1, Long.MIN_VALUE, Long.MAX_VALUE, Integer.MAX_VALUE, 1 << 20}) {
             write(Header.PLAIN, length, contents(json.length(), json));
@@ -233,7 +233,7 @@ class BundleFileTest {
     }
 
     @Test
-    void anotherVersionIsRefusedByName() throws IOException {
+    void errorNamesTheUnsupportedVersion() throws IOException {
         cluster.pack(file, vm, null, null);
         byte[] newer = Files.readAllBytes(file);
         newer[8] = 2;

@@ -93,7 +93,7 @@ class PackedVmTest {
     }
 
     @Test
-    void aVolumeComesWithItsContentOrNotAtAll() throws IOException {
+    void packedVolumeMustIncludeItsContent() throws IOException {
         String content = vm.memory();
         VolumeMount own = new VolumeMount("db", "/db", false, 64).now(content);
         PackedVm packed = PackedVm.of(vm.withVolumes(List.of(own)), "", false);
@@ -112,7 +112,7 @@ class PackedVmTest {
     }
 
     @Test
-    void theIdOfTheVmIsStoredAsItsFieldId() throws IOException {
+    void vmIdIsStoredInTheIdField() throws IOException {
         String id = "0123456789abcdef0123456789abcdef";
         String json = PackedVm.of(vm.withId(id), "2026", false).json();
         assertTrue(json.contains("\"id\":\"" + id + "\""), json);

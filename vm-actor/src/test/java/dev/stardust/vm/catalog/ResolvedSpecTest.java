@@ -42,13 +42,13 @@ final class ResolvedSpecTest {
     }
 
     @Test
-    void anImagesNameBecomesItsManifest() {
+    void resolvesImageNameToItsManifest() {
         ResolvedSpec spec = ResolvedSpec.of(vm("memory: 64MiB, image: debian"), IMAGES, BASES, Kernels.NONE, SIZES);
         assertEquals(List.of(new ResolvedSpec.Disk("aa", false, DiskLimit.NONE)), spec.disks());
     }
 
     @Test
-    void aBaseBringsItsMemoryAndDisks() {
+    void baseSuppliesMemoryAndDisks() {
         ResolvedSpec spec = ResolvedSpec.of(vm("base: warm"), IMAGES, BASES, Kernels.NONE, SIZES);
         assertEquals(256, spec.memoryMib());
         assertEquals("mm", spec.memory());
@@ -66,7 +66,7 @@ final class ResolvedSpecTest {
     }
 
     @Test
-    void aBaseTakesNoOtherMemoryNoImagesAndNoDevices() {
+    void baseRejectsMemoryImageAndDeviceOverrides() {
         assertEquals(
                 ErrorCode.USAGE, refused("base: warm, networks: [{type: nat}]").code());
         assertEquals(ErrorCode.USAGE, refused("base: warm, rng: true").code());

@@ -27,7 +27,7 @@ class RootsTest {
 
     @ParameterizedTest
     @CsvSource({"of-a-later-version/x, {}", "vms/a, {"})
-    void anEntryThatIsUnknownOrUnreadableStopsTheCollection(String key, String value) {
+    void unknownOrUnreadableEntryStopsCollection(String key, String value) {
         String message =
                 assertThrows(ClusterException.class, () -> add(key, value)).getMessage();
         assertTrue(message.contains("freed nothing") && message.contains(key), message);
@@ -49,7 +49,7 @@ class RootsTest {
     }
 
     @Test
-    void aKernelThatCameInABundleIsNeeded() {
+    void kernelFromABundleIsRetained() {
         Boot boot = Boot.of(new StoredBootFile("cd".repeat(ChunkId.BYTES), false).name(), "");
         roots.add(
                 new ResolvedSpec(

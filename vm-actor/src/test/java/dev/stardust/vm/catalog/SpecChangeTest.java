@@ -50,7 +50,7 @@ final class SpecChangeTest {
     }
 
     @Test
-    void aRestoredVmHasAnotherImageOnlyIfTheImageHasChanged() {
+    void restoredVmDiffersInImageOnlyIfTheImageChanged() {
         ResolvedSpec made = spec(64, disks("image"), List.of());
         ResolvedSpec rebuilt = spec(64, disks("rebuilt"), List.of());
         ResolvedSpec saved = spec(64, List.of(made.disks().get(0).savedAs("content")), List.of());
@@ -70,7 +70,7 @@ final class SpecChangeTest {
     }
 
     @Test
-    void laterSnapshotsNameTheImageAlsoIfAnOlderVersionSavedOrRestoredTheVm() {
+    void snapshotsNameTheImageOfVmsSavedOrRestoredByOlderVersions() {
         ResolvedSpec made = spec(64, disks("image"), List.of());
         ResolvedSpec savedByOlderVersion = spec(64, disks("content"), List.of());
         VmEntry created = new VmEntry(made, "d", "", null, null);

@@ -12,7 +12,7 @@ import java.nio.file.Path;
 public final class DiskImages {
     private DiskImages() {}
 
-    /** Imports an image into a store and writes its extent map, as a node does; the image's SHA-256 in hex. */
+    /** Imports an image into a store and writes its extent map, as a node does. Returns the image's SHA-256 in hex. */
     public static String make(Path segments, byte[] image, Path extents) throws IOException {
         Path raw = Files.write(extents.resolveSibling(extents.getFileName() + ".raw"), image);
         try (ChunkStore store = ChunkStore.open(segments)) {

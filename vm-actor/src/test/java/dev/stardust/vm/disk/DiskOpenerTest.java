@@ -38,7 +38,7 @@ class DiskOpenerTest {
     }
 
     @Test
-    void aDiskReadsAsItsImageAndKeepsWhatWasWritten() throws IOException {
+    void diskReadsItsImageAndPersistsWrites() throws IOException {
         byte[] written = new byte[5000];
         new Random(8).nextBytes(written);
         try (DiskOpener opener = new DiskOpener(data.resolve("segments"))) {

@@ -22,7 +22,7 @@ class OutboxTest {
     private static final int BYTES = 4096;
 
     @Test
-    void aFlushIsNotDoneUntilTheNodeHasTakenTheWrites(@TempDir Path folder) throws IOException {
+    void flushWaitsUntilTheNodeHasTakenTheWrites(@TempDir Path folder) throws IOException {
         List<String> events = new ArrayList<>();
         NativeBuffer data = new NativeBuffer(BYTES);
         Path given = folder.resolve(Outbox.FILE);

@@ -43,7 +43,7 @@ class VolumeBlockBackendTest {
     }
 
     @Test
-    void aFullDiskIsToldApartFromOtherErrors() throws IOException {
+    void distinguishesFullDiskFromOtherErrors() throws IOException {
         try (VolumeBlockBackend disk = new VolumeBlockBackend(new Full())) {
             BackendFullException full = assertThrows(BackendFullException.class, () -> disk.write(0, 0, 512));
             assertEquals(new DiskFullException(Path.of("delta")).getMessage(), full.getMessage());

@@ -33,8 +33,7 @@ class UserNamespacesTest {
         "kernel/unprivileged_userns_clone, 0, only to root, kernel.unprivileged_userns_clone=1",
         "user/max_user_namespaces, 0, allows none, user.max_user_namespaces=15000"
     })
-    void aRestrictionIsNamedWithItsRemedy(String sysctl, String value, String cause, String setting)
-            throws IOException {
+    void reportsRestrictionWithItsRemedy(String sysctl, String value, String cause, String setting) throws IOException {
         String text = assertThrows(IOException.class, host(DENIED, sysctl, value)::command)
                 .getMessage();
         assertTrue(text.contains(cause) && text.endsWith("sudo sysctl -w " + setting), text);

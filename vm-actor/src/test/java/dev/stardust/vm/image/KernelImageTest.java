@@ -57,7 +57,7 @@ class KernelImageTest {
         return out.toByteArray();
     }
 
-    /** lz4's legacy frame, of blocks smaller than its usual ones. */
+    /** Compresses in lz4's legacy frame format, with smaller blocks than usual. */
     private static byte[] lz4(byte[] data) throws IOException {
         ByteArrayOutputStream frame = new ByteArrayOutputStream();
         frame.writeBytes(little(Lz4Blocks.MAGIC));
@@ -130,7 +130,7 @@ class KernelImageTest {
     }
 
     @Test
-    void aBombIsRefusedBeforeItIsUnpacked() throws IOException {
+    void rejectsDecompressionBombBeforeUnpacking() throws IOException {
         assertTrue(refusal(image("zstd", kernel(), -1)).contains("exceeds the limit"));
         // A payload that understates its size is stopped at the declared size.
         byte[] zeros = new byte[64 << 20];
@@ -150,13 +150,13 @@ class KernelImageTest {
     }
 
     @Test
-    void aPayloadPastTheEndIsRefused() throws IOException {
+    void rejectsPayloadBeyondEndOfFile() throws IOException {
         byte[] image = image("lz4", kernel(), kernel().length);
         assertTrue(refusal(Arrays.copyOf(image, image.length - 100)).contains("beyond the end of the file"));
     }
 
     @Test
-    void theVersionIsTheOneOfTheHeader() throws IOException {
+    void readsVersionFromTheHeader() throws IOException {
         byte[] image = TestKernel.bzImageOf(kernel());
         assertEquals(Optional.of(TestKernel.VERSION), new KernelImage(image).version());
         image[0x20e] = (byte) 0xff;
@@ -165,7 +165,7 @@ class KernelImageTest {
     }
 
     @Test
-    void theVersionOfAnElfFileIsFoundWhereverItLies() throws IOException {
+    void findsElfVersionAtAnyOffset() throws IOException {
         // Before, across and after the boundary of the read window.
         for (int end : new int[] {-50, 0, 100, 300}) {
             byte[] elf = TestKernel.elf(true, (1 << 20) - 0x1000 + 150 + end);
@@ -177,7 +177,7 @@ class KernelImageTest {
     }
 
     @Property(tries = 300, seed = "1")
-    void anyBytesAreRefusedOrTaken(@ForAll @Size(max = 2048) byte[] bytes) {
+    void arbitraryBytesAreAcceptedOrRejected(@ForAll @Size(max = 2048) byte[] bytes) {
         KernelImage image = new KernelImage(bytes);
         image.version();
         try {

@@ -128,7 +128,7 @@ class KernelPartsTest {
     }
 
     @Test
-    void modulesOfAFolderAndOfATarGiveEqualBytes() throws IOException {
+    void moduleDirectoryAndTarGiveIdenticalOutput() throws IOException {
         Path tree = dir.resolve("tree");
         Map<String, byte[]> wanted = files();
         for (String name : List.of(DRIVER, DEPENDENCIES)) {

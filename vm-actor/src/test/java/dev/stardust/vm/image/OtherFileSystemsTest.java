@@ -126,7 +126,7 @@ class OtherFileSystemsTest {
     }
 
     @Test
-    void aRootOnXfsHasItsKernelInIt() throws IOException {
+    void findsKernelInXfsRoot() throws IOException {
         Path release = file("os-release", "PRETTY_NAME=\"Rocky Linux 9\"\n");
         Path kernel = file("kernel", "kernel");
         Path files = file(

@@ -21,11 +21,14 @@ import net.jqwik.api.Property;
 import net.jqwik.api.constraints.IntRange;
 import org.junit.jupiter.api.Test;
 
-/** Tables that sfdisk of util-linux 2.38.1 made, on disks of 64 MiB. */
+/** Uses partition tables created by sfdisk (util-linux 2.38.1) on 64 MiB disks. */
 class PartitionTableTest {
     private static final int DISK_BYTES = 64 << 20;
 
-    /** Two partitions at sectors 2048 and 4096, of 2048 and 100,000: the first 34 sectors, and the last 33. */
+    /**
+     * The first 34 and last 33 sectors of a disk with partitions at sectors 2048 and 4096, 2048 and 100,000 sectors
+     * long.
+     */
     private static final String GPT =
             "H4sIAAAAAAAC/+3Suw4BQRSA4RmVbnkBcanUtAqJdWlEhEShkZClIRGNQiKh2UapFS2FB9CrbK9ZlZrEC6xhl14hQf4vmes5OVOc"
                     + "EQK/zCfOjuNItXPn91RXerYQLqXLFSGkqKub6zJeu0eetV5V/e5y9M5BJRpNJDKZ6oPPyx97Ixmyg3Tn++Ub7Uih2esOiq1WU32G"
@@ -37,7 +40,7 @@ class PartitionTableTest {
                     + "u2qnlzW7o+GkZlld3TB3Idf1PN+/R0RCRIKk+Iq9dkguluPKeqr1z5XZzdZVyVk9jpKq2yvn+BCp99x2IwkAAAAAAAAAAAAAAAAA"
                     + "AAAAAAAAAAAAAP6VbpiZeqnRFEIS7bAvDnKnVx4E73v7z9V9/AfgEudySFHy+XK5FbnG+TyuQtqX2e7vewJv+dzkAEIAAA==";
 
-    /** Partitions at sectors 2048 and 40,000, of 20,480 and 50,000, and an extended one. */
+    /** Partitions at sectors 2048 and 40,000, 20,480 and 50,000 sectors long, and an extended partition. */
     private static final String MBR =
             "H4sIAAAAAAAC/2NgGAVDEbzft/YeA0ODgiJDc5oqIwMHUCgAiO/yMrLGcjMZlDIwOMgD+TXWTM0zVVgd5gClD2OaEroKACkV1BcA"
                     + "AgAA";
@@ -80,7 +83,7 @@ class PartitionTableTest {
             new Partition(2, 4096 * 512, 100_000 * 512, "01234567-89ab-cdef-0123-456789abcdef"));
 
     @Test
-    void theTableOfSfdiskIsRead() throws IOException {
+    void readsTablesCreatedBySfdisk() throws IOException {
         assertEquals(OF_GPT, read(unpacked(GPT), unpacked(GPT_END)));
         assertEquals("/dev/vda2", OF_GPT.get(1).device());
         assertEquals(
@@ -105,7 +108,7 @@ class PartitionTableTest {
     }
 
     @Test
-    void aDiskWithoutATableHasNone() throws IOException {
+    void diskWithoutATableHasNoPartitions() throws IOException {
         assertEquals(List.of(), read(new byte[512], new byte[512]));
         byte[] bootSector = new byte[512];
         new Random(1).nextBytes(bootSector);
@@ -116,7 +119,7 @@ class PartitionTableTest {
 
     /** Both header checksums are recomputed, so that the corrupted fields reach the parser. */
     @Property(tries = 500, seed = "1")
-    void aChangedTableIsRefusedOrNamesOnlyWhatIsInTheDisk(
+    void corruptTableIsRejectedOrStaysWithinTheDisk(
             @ForAll long seed, @ForAll @IntRange(min = 1, max = 3) int changes, @ForAll boolean entries)
             throws IOException {
         byte[] begin = unpacked(GPT);

@@ -71,7 +71,7 @@ class SystemFinderTest {
         file(folder + "initramfs-0-rescue-abc.img", "rescue");
     }
 
-    /** Puts the tree into the disk there. */
+    /** Creates a file system from the tree at that position in the disk. */
     private void format(int startMib, int sizeMib) throws IOException {
         Tool.run(
                 "e2fsprogs",
@@ -124,7 +124,7 @@ class SystemFinderTest {
     }
 
     @Test
-    void aSystemInAPartitionIsFoundWithItsNewestKernelThatHasAnInitrd() throws IOException {
+    void findsSystemInPartitionAndNewestKernelWithInitrd() throws IOException {
         debian();
         kernels("boot/");
         write(40L * MIB - 1, new byte[1]);

@@ -23,7 +23,7 @@ final class TestKernel {
 
     private TestKernel() {}
 
-    /** A bzImage with that payload, which has its size at its end. */
+    /** Builds a bzImage from a payload that ends with its uncompressed size. */
     static byte[] bzImage(byte[] payload) {
         ByteBuffer b = ByteBuffer.allocate(PAYLOAD_AT + payload.length + 32).order(ByteOrder.LITTLE_ENDIAN);
         b.put(0x1f1, (byte) SETUP_SECTORS).putShort(0x1fe, (short) 0xaa55);
@@ -39,7 +39,7 @@ final class TestKernel {
         return b.put(PAYLOAD_AT, payload).array();
     }
 
-    /** A bzImage whose kernel is packed by gzip. */
+    /** Builds a bzImage with a gzip-compressed kernel. */
     static byte[] bzImageOf(byte[] kernel) throws IOException {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         try (OutputStream gzip = new GZIPOutputStream(out)) {

@@ -4,7 +4,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 
-/** The first MiB of a physical volume as LVM 2.03 writes it, with one logical volume behind it. */
+/** Builds the first MiB of an LVM 2.03 physical volume, which describes one logical volume that follows it. */
 final class TestLvm {
     private static final int BYTES = 1 << 20;
     private static final int EXTENT_SECTORS = 8192;

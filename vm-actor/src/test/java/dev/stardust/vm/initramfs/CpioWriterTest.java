@@ -18,7 +18,7 @@ class CpioWriterTest {
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
 
     @Test
-    void theFormatIsTheGoldenOne() throws IOException {
+    void outputMatchesGoldenBytes() throws IOException {
         try (CpioWriter cpio = new CpioWriter(out)) {
             cpio.folder("bin");
             cpio.program("bin/a", "x\n".getBytes(StandardCharsets.US_ASCII));

@@ -61,7 +61,7 @@ class KernelModulesTest {
     }
 
     @Test
-    void aDashInAFileIsAnUnderscoreInTheKernel() throws IOException {
+    void dashesInFileNamesBecomeUnderscores() throws IOException {
         file("kernel/arch/x86/kvm/kvm-amd.ko", CONTENT);
         assertArrayEquals(CONTENT, real().content("kvm_amd"));
     }
@@ -87,7 +87,7 @@ class KernelModulesTest {
     }
 
     @Test
-    void aDamagedFileIsRefusedWithItsName() throws IOException {
+    void errorNamesTheDamagedFile() throws IOException {
         for (String name : List.of("a.ko.gz", "b.ko.xz", "c.ko.zst")) {
             file(name, CONTENT);
         }
@@ -113,7 +113,7 @@ class KernelModulesTest {
     }
 
     @Test
-    void noFileOutsideOfTheFolderIsRead(@TempDir Path elsewhere) throws IOException {
+    void neverReadsOutsideTheModuleDirectory(@TempDir Path elsewhere) throws IOException {
         Path secret = Files.write(elsewhere.resolve("secret.ko"), CONTENT);
         Files.createSymbolicLink(folder.resolve("link.ko"), secret);
         KernelModules modules = modules("../" + elsewhere.getFileName() + "/secret.ko:", "link.ko:");
@@ -131,7 +131,7 @@ class KernelModulesTest {
     }
 
     @Test
-    void aMissingModuleIsNamed() throws IOException {
+    void errorNamesTheMissingModule() throws IOException {
         IOException e = assertThrows(IOException.class, () -> real().loadOrder(List.of("vhost")));
         assertTrue(e.getMessage().contains("no module vhost"), e.getMessage());
     }

@@ -24,7 +24,7 @@ class CloneNetworkTest {
     Path folder;
 
     @Test
-    void aCloneTakesAddressesOfItsOwnOnce() throws Exception {
+    void cloneGetsItsOwnAddressesOnce() throws Exception {
         Path program = TestAgent.copy(folder);
         Path socket = folder.resolve("socket");
         try (Netns guest = new Netns("clone");

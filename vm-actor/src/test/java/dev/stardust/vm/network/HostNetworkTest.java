@@ -98,7 +98,7 @@ class HostNetworkTest {
         return nic.address().substring(0, nic.address().indexOf('/'));
     }
 
-    /** Connects from one place to a server in another; returns the address that the server sees. */
+    /** Connects to a server in another namespace and returns the source address that the server sees. */
     private static String connect(Netns from, Netns to, String address, int port, int listenPort) throws Exception {
         try (ServerSocket server = to.call(() -> new ServerSocket(listenPort))) {
             server.setSoTimeout(TIMEOUT_MS);
@@ -134,7 +134,7 @@ class HostNetworkTest {
     }
 
     @Test
-    void guestBehindNatReachesOutsideUnderTheHostsAddress() throws Exception {
+    void outboundNatTrafficUsesTheHostsAddress() throws Exception {
         GuestNic nic = network().attach("web", 0, NicSpec.nat(), null);
         plugIn(nic);
         setAddress(nic);
@@ -143,7 +143,7 @@ class HostNetworkTest {
     }
 
     @Test
-    void guestBehindNatIsReachedByTheHostAndByForwardedPortsOnly() throws Exception {
+    void natGuestIsReachableOnlyFromHostAndPublishedPorts() throws Exception {
         NicSpec spec = new NicSpec(null, null, 1500, List.of(new PortForward(8080, 80)));
         GuestNic nic = network().attach("web", 0, spec, null);
         plugIn(nic);
@@ -156,7 +156,7 @@ class HostNetworkTest {
     }
 
     @Test
-    void portsAreAtTheAddressesThatAreAskedForAndAtTheHostsLoopback() throws Exception {
+    void portsArePublishedOnRequestedAddressesAndLoopback() throws Exception {
         List<PortForward> ports = List.of(
                 new PortForward(8080, 80),
                 new PortForward(8081, 80, "127.0.0.1", null),
@@ -187,7 +187,7 @@ class HostNetworkTest {
         assertUnreachable(host, guest, "127.0.0.1", 8080);
     }
 
-    /** Asks the guest's port 53 by a datagram to port 5353. */
+    /** Sends a datagram to host port 5353, which is forwarded to the guest's port 53. */
     private String ask(Netns from, String address) throws Exception {
         try (DatagramSocket server = guest.call(() -> new DatagramSocket(53));
                 DatagramSocket caller = from.call(DatagramSocket::new)) {
@@ -205,7 +205,7 @@ class HostNetworkTest {
     }
 
     @Test
-    void aPortOfTheLoopbackThatIsInUseIsRefusedOnlyIfItWasAskedFor() throws Exception {
+    void busyLoopbackPortFailsOnlyIfExplicitlyRequested() throws Exception {
         HostNetwork network = network();
         try (ServerSocket other = host.call(() -> new ServerSocket(8080, 1, InetAddress.getLoopbackAddress()))) {
             String before = host.everything();
@@ -276,7 +276,7 @@ class HostNetworkTest {
     }
 
     @Test
-    void guestCannotSendUnderAnAddressThatIsNotOfItsNetwork() throws Exception {
+    void guestCannotSpoofAddressesOutsideItsSubnet() throws Exception {
         GuestNic nic = network().attach("web", 0, NicSpec.nat(), null);
         plugIn(nic);
         guest.run("ip address add 10.99.0.2/24 dev eth0");
@@ -288,7 +288,7 @@ class HostNetworkTest {
     }
 
     @Test
-    void guestGetsItsAddressByDhcpAndNobodyElseGetsOne() {
+    void dhcpServesOnlyKnownGuests() {
         HostNetwork network = network();
         GuestNic nic = network.attach("web", 0, NicSpec.nat(), null);
         plugIn(nic);
@@ -298,7 +298,7 @@ class HostNetworkTest {
         assertTrue(told.contains("router=" + nic.gateway() + "\n"), told);
         assertTrue(told.contains("dns=" + nic.gateway() + "\n"), told);
         assertTrue(told.contains("hostname=web\n"), told);
-        // A second guest is known to the running server.
+        // The running DHCP server learns about a second guest.
         GuestNic second = network.attach("db", 0, NicSpec.nat(), null);
         guest.run("ip link set eth0 address " + second.mac());
         assertTrue(dhcp(script).contains("ip=" + ip(second) + "\n"));
@@ -317,7 +317,7 @@ class HostNetworkTest {
     }
 
     @Test
-    void guestOnABridgeIsItsPortAndTheBridgeStays() {
+    void bridgedGuestJoinsTheBridgeAndRemovalKeepsIt() {
         host.run("ip link add name lan address 02:00:00:00:00:77 type bridge");
         String before = host.everything();
         HostNetwork network = network();
@@ -389,7 +389,7 @@ class HostNetworkTest {
         assertEquals(kept, restarted.attach("web", 0, NicSpec.nat(), null), "told again");
     }
 
-    /** Stands for the node being killed. */
+    /** Simulates the node being killed. */
     private static final class Killed extends Error {
         private static final long serialVersionUID = 1L;
     }
@@ -436,7 +436,7 @@ class HostNetworkTest {
     }
 
     @Test
-    void programThatFailsLeavesNothing() {
+    void failedCommandLeavesNothingBehind() {
         String before = host.everything();
         for (String failing : List.of("nft", "dnsmasq", "tuntap")) {
             HostNetwork network = new HostNetwork(settings("a", true), (command, input) -> {
@@ -452,7 +452,7 @@ class HostNetworkTest {
     }
 
     @Test
-    void bridgeOfAnotherNodeIsNotTaken() throws Exception {
+    void doesNotTakeOverAnotherNodesBridge() throws Exception {
         HostNetwork other = new HostNetwork(
                 new NetworkSettings("b", folder.resolve("b.json"), runFolder, null, "sdbr0", null, false),
                 host.runner());
@@ -483,7 +483,7 @@ class HostNetworkTest {
     }
 
     @Test
-    void movedGuestKeepsItsAddressIfItIsFree() {
+    void migratedGuestKeepsItsAddressIfItIsFree() {
         HostNetwork network = new HostNetwork(settings("a", false), host.runner());
         assertEquals(
                 "10.213.7.7/20",

@@ -29,7 +29,7 @@ final class Netns implements AutoCloseable {
         return name;
     }
 
-    /** Runs programs here. */
+    /** Returns a runner that executes programs in this namespace. */
     CommandRunner runner() {
         return (command, input) -> {
             List<String> inside = new ArrayList<>(List.of("ip", "netns", "exec", name));

@@ -42,7 +42,7 @@ class NetworkStateTest {
     }
 
     @Test
-    void fileIsTheDocumentedOneAndReadsBack() throws Exception {
+    void fileMatchesDocumentedFormatAndRoundTrips() throws Exception {
         Path file = folder.resolve("network.json");
         assertEquals(List.of(), NetworkState.read(file).nics(), "no file is no networks");
         example().write(file);

@@ -85,7 +85,7 @@ class PasstNetworkTest {
     }
 
     @Test
-    void theGuestGetsItsAddressReachesOutAndIsReachedByAForwardedPort() throws Exception {
+    void guestGetsAddressOutboundAccessAndPublishedPorts() throws Exception {
         GuestNic nic = attach();
         assertEquals(GUEST + "/20", nic.address());
         try (Guest guest = new Guest(nic)) {
@@ -147,7 +147,7 @@ class PasstNetworkTest {
         return java.util.Arrays.copyOfRange(bytes, from, from + length);
     }
 
-    /** The other end of a socket of passt. */
+    /** The guest's end of a passt socket. */
     private static final class Guest implements AutoCloseable {
         private static final byte[] BROADCAST = HexFormat.of().parseHex("ffffffffffff");
         private static final byte[] GATEWAY = HexFormat.ofDelimiter(":").parseHex(NatNetwork.GATEWAY_MAC);

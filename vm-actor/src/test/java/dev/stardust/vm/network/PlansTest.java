@@ -23,7 +23,7 @@ class PlansTest {
     }
 
     @Test
-    void rulesReplaceTheTableAtOnce() {
+    void rulesReplaceTheTableAtomically() {
         String expected =
                 """
                 table ip stardust_sdbr0 {
@@ -88,7 +88,7 @@ class PlansTest {
     }
 
     @Test
-    void eachKindOfNetworkHasPortsWhereTheyAreAskedFor() {
+    void eachNetworkTypePublishesPortsOnRequestedAddresses() {
         List<PortForward> ports = List.of(
                 new PortForward(80, 8080, "0.0.0.0", null),
                 new PortForward(81, 81, "192.0.2.1", null),
@@ -131,7 +131,7 @@ class PlansTest {
     }
 
     @Test
-    void nodesAndVmsDiffer() {
+    void namesAndAddressesDifferPerNodeAndVm() {
         assertNotEquals(InterfaceNames.tapPrefix("a"), InterfaceNames.tapPrefix("b"));
         assertNotEquals(InterfaceNames.mac("a", "vm", 0), InterfaceNames.mac("b", "vm", 0));
         assertNotEquals(InterfaceNames.mac("a", "vm", 0), InterfaceNames.mac("a", "vm", 1));
@@ -175,7 +175,7 @@ class PlansTest {
     }
 
     @Test
-    void programThatIsMissingOrFailsIsNamed() {
+    void errorNamesTheMissingOrFailedProgram() {
         ProcessRunner runner = new ProcessRunner();
         Exception absent = assertThrows(NetworkException.class, () -> runner.run("no-such-program"));
         assertTrue(

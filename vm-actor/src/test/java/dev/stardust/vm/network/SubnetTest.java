@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 
 class SubnetTest {
     @Test
-    void addressesOfARangeAreCounted() {
+    void computesAddressesOfASubnet() {
         Subnet subnet = Subnet.parse("192.168.240.0/20");
         assertEquals("255.255.240.0", subnet.netmask());
         assertEquals("192.168.240.1", Subnet.text(subnet.gateway()));
@@ -26,7 +26,7 @@ class SubnetTest {
     }
 
     @Test
-    void rangesOverlapWhenOneHoldsTheOther() {
+    void subnetsOverlapIfOneContainsTheOther() {
         Subnet wide = Subnet.parse("10.0.0.0/8");
         assertTrue(wide.overlaps(Subnet.parse("10.213.0.1")));
         assertTrue(Subnet.parse("10.213.0.1").overlaps(wide));
@@ -54,7 +54,7 @@ class SubnetTest {
     }
 
     @Property(seed = "1")
-    void anyTextIsReadOrRefused(@ForAll @StringLength(max = 20) String text) {
+    void arbitraryTextIsParsedOrRejected(@ForAll @StringLength(max = 20) String text) {
         try {
             assertTrue(Subnet.parse(text)
                     .toString()
@@ -83,7 +83,7 @@ class SubnetTest {
     }
 
     @Test
-    void wantedAddressIsGivenIfItIsFree() {
+    void allocatesRequestedAddressIfFree() {
         Subnet subnet = Subnet.parse("10.9.8.0/24");
         int ninth = Subnet.parseAddress("10.9.8.9");
         assertEquals(ninth, Addresses.choose(subnet, Set.of(), 0, "10.9.8.9"));
@@ -94,7 +94,7 @@ class SubnetTest {
     }
 
     @Test
-    void defaultSubnetIsOneThatNoRouteLeadsTo() {
+    void defaultSubnetAvoidsExistingRoutes() {
         String none = "[{\"dst\":\"default\",\"gateway\":\"192.0.2.1\",\"dev\":\"eth0\"},"
                 + "{\"type\":\"broadcast\",\"dst\":\"192.0.2.255\",\"dev\":\"eth0\",\"table\":\"local\"}]";
         assertEquals("10.213.0.0/20", SubnetChoice.choose(none).toString());

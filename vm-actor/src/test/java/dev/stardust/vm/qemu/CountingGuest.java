@@ -10,7 +10,7 @@ import java.util.concurrent.TimeUnit;
 public final class CountingGuest {
     private CountingGuest() {}
 
-    /** Assembles it to an ELF file in that folder. */
+    /** Assembles the guest into an ELF file in that directory. */
     public static Path build(Path dir) throws IOException, InterruptedException, URISyntaxException {
         Path source = Path.of(CountingGuest.class.getResource("/guests/count.S").toURI());
         Path guest = dir.resolve("count.elf");

@@ -19,7 +19,7 @@ class CpuFeaturesTest {
     /** The end of a stream as QEMU writes it, and as earlier versions stored it. */
     private static final String PLAIN = "QEVM\0\6\0\0\0\23{\"page_size\": 4096}";
 
-    /** docs/internals/formats-vmm.md. */
+    /** The format documented in docs/internals/formats-vmm.md. */
     private static final String GOLDEN =
             "QEVM\0\6\0\0\0\102{\"stardust_cpu\": \"1.0.ECX=10000001 7.0.EBX=20\", \"page_size\": 4096}";
 

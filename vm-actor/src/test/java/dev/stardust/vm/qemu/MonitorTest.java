@@ -95,7 +95,7 @@ class MonitorTest {
     }
 
     @Test
-    void commandsGetTheirAnswersInWhateverOrderTheyCome() throws Exception {
+    void matchesOutOfOrderRepliesToCommands() throws Exception {
         try (Pair pair = new Pair()) {
             CompletableFuture<Void> negotiated = CompletableFuture.runAsync(() -> pair.monitor.negotiate(TIMEOUT_MS));
             pair.say(GREETING);
@@ -175,7 +175,7 @@ class MonitorTest {
     }
 
     @Test
-    void deeplyNestedValuesEndTheConnectionAndNothingElse() throws Exception {
+    void deeplyNestedValuesOnlyCloseTheConnection() throws Exception {
         try (Pair pair = new Pair()) {
             CompletableFuture<JsonNode> asked = pair.ask("cont");
             pair.heard();

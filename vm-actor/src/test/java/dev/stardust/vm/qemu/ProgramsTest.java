@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 class ProgramsTest {
     @Test
-    void aProgramIsFoundByThePath() throws IOException {
+    void findsProgramOnThePath() throws IOException {
         assertTrue(Files.isExecutable(Programs.require("sh", "dash")));
     }
 

@@ -58,7 +58,7 @@ class QemuCommandTest {
     }
 
     @Test
-    void theMachineIsPinnedAndWaitsInASandbox() {
+    void machineTypeIsPinnedAndQemuStartsPausedInASandbox() {
         List<String> words = words(spec(PLAIN));
         assertEquals(List.of("pc-q35-7.2,memory-backend=ram,vmport=off,smm=off"), of(words, "-machine"));
         assertEquals(
@@ -90,7 +90,7 @@ class QemuCommandTest {
     }
 
     @Test
-    void aCommaInAPathIsWrittenTwiceAndALineBreakRefused() {
+    void escapesCommasAndRejectsLineBreaksInPaths() {
         List<String> words =
                 QemuCommand.of(spec(PLAIN), Accelerator.TCG, MachineTypes.PREFERRED, "/a,share=off", false);
         assertEquals(
@@ -101,7 +101,7 @@ class QemuCommandTest {
     }
 
     @Test
-    void theModelOfTheCpuFollowsFromTemplateAndAccelerator() {
+    void cpuModelDependsOnTemplateAndAccelerator() {
         assertEquals(List.of("Nehalem-v1"), of(words(spec(PLAIN)), "-cpu"));
         assertEquals(
                 List.of("host,migratable=on"),
@@ -125,7 +125,7 @@ class QemuCommandTest {
     }
 
     @Test
-    void disksAreExportsOfTheOneServerSomeBehindALimit() {
+    void disksAreExportsOfOneServerWithOptionalRateLimits() {
         MachineSpec machine = PLAIN.withDisks(List.of(
                 new MachineSpec.Disk("disk-0", false, RateLimit.NONE),
                 new MachineSpec.Disk(
@@ -169,7 +169,7 @@ class QemuCommandTest {
     }
 
     @Test
-    void aPortIsAtTheLoopbackUnlessAnAddressIsGiven() {
+    void portsDefaultToLoopback() {
         List<PortForward> ports = List.of(new PortForward(8080, 80), new PortForward(53, 5353, "0.0.0.0", "udp"));
         assertEquals(
                 List.of("net-0 tcp:127.0.0.1:8080-:80", "net-0 udp:0.0.0.0:53-:5353"),

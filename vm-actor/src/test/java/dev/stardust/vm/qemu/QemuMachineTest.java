@@ -208,7 +208,7 @@ class QemuMachineTest {
     }
 
     @Test
-    void aGuestThatIsCopiedAsSoonAsItIsStartedHasItsKernelBeforeTheFirstRound() throws Exception {
+    void guestCopiedRightAfterStartLoadsItsKernelBeforeTheFirstRound() throws Exception {
         QemuMachine machine = machine(counting("a"));
         done(machine.resume());
         machine.startDirtyLog();
@@ -316,7 +316,7 @@ class QemuMachineTest {
     }
 
     @Test
-    void theLibraryIsPreloadedFromAFolderOfAnyName() throws Exception {
+    void libraryIsPreloadedFromAnyDirectoryName() throws Exception {
         Path folder = Files.createDirectories(dir.resolve("my data:1"));
         QemuMachine machine = machine(MachineSpec.of("odd", MEMORY_MIB, folder.resolve("serial.log"))
                 .withConsole(folder.resolve("console.sock")));
@@ -421,7 +421,7 @@ class QemuMachineTest {
 
     private record Based(Path base, MachineState state, long counter) {}
 
-    /** A base made of a guest that has counted a while. */
+    /** Creates a base from a guest that has been counting for a while. */
     private Based base() throws Exception {
         QemuMachine first = running("first");
         done(first.pause());
@@ -461,7 +461,7 @@ class QemuMachineTest {
     }
 
     @Test
-    void aGuestThatAsksForAResetHasEndedAndOneThatPanicsHasFailed() throws Exception {
+    void resetStopsTheGuestAndPanicFailsIt() throws Exception {
         running("reset");
         type("reset", "r");
         MachineStatus end = awaitEnd();
@@ -500,7 +500,7 @@ class QemuMachineTest {
     }
 
     @Test
-    void aStateThatIsDamagedOrOfAnotherMachineIsRefused() throws Exception {
+    void rejectsDamagedOrForeignState() throws Exception {
         QemuMachine from = running("from");
         done(from.pause());
         MachineState state = done(from.saveState());
@@ -517,7 +517,7 @@ class QemuMachineTest {
     }
 
     @Test
-    void aStateIsRefusedByAMachineWhoseCpuLacksFeaturesThatTheGuestHasSeen() throws Exception {
+    void rejectsStateIfCpuLacksFeaturesTheGuestHasSeen() throws Exception {
         QemuMachine from = machine(counting("from").withCpus(1, CpuTemplate.X86_64_V3));
         done(from.resume());
         MachineState state = from.pauseAndSave(() -> {}, () -> {});

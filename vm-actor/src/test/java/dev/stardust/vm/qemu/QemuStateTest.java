@@ -16,7 +16,10 @@ class QemuStateTest {
     private static final QemuState KIND = new QemuState(16, 2, Accelerator.TCG);
     private static final byte[] STREAM = "123456789".getBytes(StandardCharsets.US_ASCII);
 
-    /** docs/internals/formats-vmm.md; the checksum is the one that CRC32C's descriptions give for these bytes. */
+    /**
+     * The format documented in docs/internals/formats-vmm.md. The checksum is the published CRC32C test vector for
+     * these bytes.
+     */
     private static final String GOLDEN =
             "53445153 01000000 10000000 02000000 01000000 09000000 839206e3 313233343536373839";
 
@@ -33,7 +36,7 @@ class QemuStateTest {
     }
 
     @Test
-    void everyFlippedBitAndEveryCutIsRefused() {
+    void rejectsEveryBitFlipAndTruncation() {
         for (int bit = 0; bit < golden().length * Byte.SIZE; bit++) {
             byte[] damaged = golden();
             damaged[bit / Byte.SIZE] ^= (byte) (1 << (bit % Byte.SIZE));

@@ -58,7 +58,7 @@ class DeploymentSpecTest {
             """;
 
     @Test
-    void aFileIsReadWithItsReplicasAndDefaults() {
+    void parsesReplicasAndDefaults() {
         DeploymentSpec spec = DeploymentSpec.parse("demo.yaml", GOOD);
         assertEquals("demo", spec.name());
         assertEquals(
@@ -115,7 +115,7 @@ class DeploymentSpecTest {
     }
 
     @Test
-    void aSpreadDeploymentIsOneGroupUnlessAnEntryIsItsOwn() {
+    void spreadDeploymentFormsOneGroupUnlessAnEntryHasItsOwn() {
         String text = "name: d\nspread: true\nvms:\n- {name: a, memory: 8MiB}\n- {name: b, memory: 8MiB, spread: true}";
         assertEquals(
                 List.of("d", "d/b"),
@@ -186,7 +186,7 @@ class DeploymentSpecTest {
     }
 
     @Test
-    void theExampleReads() throws Exception {
+    void parsesTheExample() throws Exception {
         Path example = Path.of("../examples/demo.yaml");
         DeploymentSpec spec = DeploymentSpec.parse(example.toString(), Files.readString(example));
         assertEquals(6, spec.vms().size());
@@ -195,7 +195,7 @@ class DeploymentSpecTest {
     }
 
     @Test
-    void theExampleOfALinuxVmReads() throws Exception {
+    void parsesTheLinuxVmExample() throws Exception {
         Path example = Path.of("../examples/web.yaml");
         VmSpec web = DeploymentSpec.parse(example.toString(), Files.readString(example))
                 .vms()
@@ -210,12 +210,12 @@ class DeploymentSpecTest {
     }
 
     @Test
-    void theLinuxVmsOfTheUserGuideRead() throws Exception {
+    void parsesTheLinuxVmsOfTheUserGuide() throws Exception {
         String guide = Files.readString(Path.of("../docs/guides/deployments.md"));
         Matcher blocks = Pattern.compile("(?s)```(yaml|json)\\n(.*?)```").matcher(guide);
         int read = 0;
         while (blocks.find()) {
-            // The list of all fields has some that exclude each other.
+            // The example that lists all fields contains mutually exclusive ones.
             if (blocks.group(2).contains("httpd")) {
                 DeploymentSpec.parse("user-guide." + blocks.group(1), blocks.group(2));
                 read++;
@@ -225,7 +225,7 @@ class DeploymentSpecTest {
     }
 
     @Test
-    void theSameInJsonReadsTheSame() {
+    void equivalentJsonGivesTheSameSpec() {
         String json =
                 """
                 {\t"name": "demo",
@@ -327,7 +327,7 @@ class DeploymentSpecTest {
     }
 
     @Test
-    void aNameTwiceIsRefusedAlsoWhenItComesFromACount() {
+    void rejectsDuplicateNamesIncludingGeneratedOnes() {
         assertEquals(
                 List.of("f:4:9: vms[1].name: the name a-2 is already used by vms[0]"),
                 errors("f", "name: d\nvms:\n- {name: a, count: 2, memory: 8MiB}\n- name: a-2\n  memory: 8MiB\n"));

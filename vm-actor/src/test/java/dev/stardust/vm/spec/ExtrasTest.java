@@ -46,7 +46,7 @@ class ExtrasTest {
     }
 
     @Test
-    void theDiscIsKnownByItsNameAndThenByItsManifest() {
+    void discNameResolvesToItsManifest() {
         assertNull(Extras.NONE.cd());
         assertFalse(Extras.NONE.vsock());
         Extras named = Extras.NONE.withCd("iso").withCd("abcd");

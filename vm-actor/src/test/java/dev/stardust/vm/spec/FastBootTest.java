@@ -17,7 +17,7 @@ class FastBootTest {
     }
 
     @Test
-    void eachSwitchLeavesTheOthersAsTheyAre() throws SpecException {
+    void switchesAreIndependent() throws SpecException {
         Boot usual = boot("image: x");
         for (FastBoot turned : FastBoot.values()) {
             assertEquals(turned == FastBoot.CACHED_BOOT_STATE, turned.isOn(usual));

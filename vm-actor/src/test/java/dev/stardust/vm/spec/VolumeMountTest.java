@@ -85,7 +85,7 @@ class VolumeMountTest {
     }
 
     @Test
-    void aSerialNumberFitsADiskAndFollowsFromTheName() {
+    void serialNumberIsDerivedFromTheNameAndFitsADisk() {
         VolumeMount volume = new VolumeMount("data", "/data", false, 0);
         assertTrue(volume.serial().matches("vol-[0-9a-f]{16}"), volume.serial());
         assertEquals(volume.serial(), new VolumeMount("data", "/other", true, 64).serial());

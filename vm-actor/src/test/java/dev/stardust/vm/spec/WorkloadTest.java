@@ -13,7 +13,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class WorkloadTest {
-    /** Of an image whose entry point has two words. */
+    /** The workload of an image whose entry point has two elements. */
     private static final Workload IMAGE = new Workload(
             List.of("/bin/app", "--serve", "80"),
             Map.of(),
@@ -43,7 +43,7 @@ class WorkloadTest {
                 "image: i, command: [sh] | sh",
                 "image: i, command: [sh], args: [-c, x] | sh -c x"
             })
-    void argumentsLeaveTheImagesEntryPointAndACommandReplacesIt(String fields, String wanted) {
+    void argumentsKeepTheEntryPointAndACommandReplacesIt(String fields, String wanted) {
         Workload workload = vm(fields).workload().over(IMAGE);
         assertEquals(wanted, String.join(" ", workload.command()));
         assertNull(workload.args());
@@ -105,7 +105,7 @@ class WorkloadTest {
 
     @ParameterizedTest
     @CsvSource({"SIGTERM, 15", "term, 15", "9, 9", "SIGRTMIN+3, 37", "RTMIN, 34", "HUP, 1", "SYS, 31"})
-    void signalsAreKnownByNameAndNumber(String text, int number) {
+    void parsesSignalNamesAndNumbers(String text, int number) {
         assertEquals(Optional.of(number), Signals.number(text));
     }
 

@@ -123,7 +123,7 @@ enum BreakOut {
         return Libc.C.syscall(number, a[0], a[1], a[2], a[3], a[4], a[5]) < 0 ? Libc.errno() : 0;
     }
 
-    /** A call that gives a descriptor. */
+    /** Makes a system call that returns a descriptor. */
     private static int descriptor(int number, long... arguments) {
         long[] a = Arrays.copyOf(arguments, 6);
         long fd = Libc.C.syscall(number, a[0], a[1], a[2], a[3], a[4], a[5]);
@@ -187,10 +187,10 @@ enum BreakOut {
         }
     }
 
-    /** Something that is done with a socket and an address. */
+    /** An operation on a socket and an address. */
     @FunctionalInterface
     private interface SocketAttempt {
-        /** Of {@code struct sockaddr_un}. */
+        /** The size of {@code struct sockaddr_un}. */
         int ADDRESS_BYTES = 110;
 
         int run(int fd, long address);

@@ -153,7 +153,7 @@ class ConfinedWorkerTest {
 
     /** What {@code isolation: shared} means, as docs/internals/security.md says. */
     @Test
-    void aSharedWorkerReadsTheFoldersOfAllVmsButNothingElseOfTheNode() throws Exception {
+    void sharedWorkerReadsAllVmDirectoriesButNoOtherNodeFiles() throws Exception {
         assumeTrue(Landlock.abi() > 0, "this kernel has no Landlock");
         RemoteMachine machine = machine(true, false);
         assertEquals(0, attempt(machine, BreakOut.READ_THE_FOLDER_OF_ANOTHER_VM));
@@ -177,7 +177,7 @@ class ConfinedWorkerTest {
     }
 
     @Test
-    void aSpareStrictWorkerGetsTheFolderOfItsVmAndNoOther() throws Exception {
+    void spareStrictWorkerGetsOnlyItsVmsDirectory() throws Exception {
         assumeTrue(Landlock.abi() > 0, "this kernel has no Landlock");
         await(machine(true, true).destroy());
         fromBase("other");
@@ -223,7 +223,7 @@ class ConfinedWorkerTest {
     }
 
     @Test
-    void theNodeKeepsItsRights() throws Exception {
+    void nodeItselfIsNotRestricted() throws Exception {
         await(machine(true, true).destroy());
         Set<String> restricted = new TreeSet<>();
         try (Stream<Path> tasks = Files.list(Path.of("/proc/self/task"))) {
@@ -241,7 +241,7 @@ class ConfinedWorkerTest {
     }
 
     @Test
-    void aWorkerGetsNothingOfTheNodesEnvironmentThatItDoesNotNeed() throws Exception {
+    void workerInheritsOnlyRequiredEnvironmentVariables() throws Exception {
         long pid = machine(true, false).workerPid();
         Set<String> names = Files.readString(Path.of("/proc/" + pid + "/environ"))
                 .lines()
@@ -253,7 +253,7 @@ class ConfinedWorkerTest {
     }
 
     @Test
-    void garbageIsCollectedWhileThreadsComeAndGo() throws Exception {
+    void garbageCollectionWorksWhileThreadsStartAndExit() throws Exception {
         assertEquals(40, ask(machine(true, false), "collectGarbage", Map.of()).asInt());
     }
 
@@ -270,7 +270,7 @@ class ConfinedWorkerTest {
     }
 
     @Test
-    void aCallOfAnotherAbiKillsTheWorker() throws Exception {
+    void systemCallOfAnotherAbiKillsTheWorker() throws Exception {
         var unanswered = machine(true, false).request("otherAbi", Map.of(), Duration.ofSeconds(LIMIT_S));
         MachineInfo gone = lost.poll(LIMIT_S, TimeUnit.SECONDS);
         assertTrue(gone.reason().endsWith("died of signal 31"), gone.reason());
@@ -334,7 +334,7 @@ class ConfinedWorkerTest {
         return await(workers.create(spec, strict));
     }
 
-    /** Empty when the thread has ended. */
+    /** Returns an empty map if the thread has exited. */
     private static Map<String, String> status(Path task) {
         try {
             return Files.readAllLines(task.resolve("status")).stream()

@@ -20,8 +20,7 @@ import org.junit.jupiter.api.Test;
 
 class FramesTest {
     @Property(tries = 200, seed = "1")
-    void framesComeOutAsTheyWentIn(@ForAll @Size(max = 8) List<@Size(min = 1, max = 3000) byte[]> frames)
-            throws IOException {
+    void framesRoundTrip(@ForAll @Size(max = 8) List<@Size(min = 1, max = 3000) byte[]> frames) throws IOException {
         Frames.Reader reader = reader(written(frames.toArray(byte[][]::new)));
         for (byte[] frame : frames) {
             assertArrayEquals(frame, reader.read());
@@ -43,7 +42,7 @@ class FramesTest {
     }
 
     @Test
-    void aFrameLargerThanTheBufferIsWhole() throws IOException {
+    void readsFrameLargerThanTheBuffer() throws IOException {
         byte[] large = new byte[300_001];
         new Random(1).nextBytes(large);
         Frames.Reader reader = reader(written(large, new byte[] {7}));
@@ -70,7 +69,7 @@ class FramesTest {
     }
 
     @Test
-    void theBytesOfAFrameAreTheDocumentedOnes() throws IOException {
+    void frameBytesMatchTheDocumentedFormat() throws IOException {
         byte[] frame = new Message.Request(5, "pause", WorkerCodec.toTree(new Protocol.Vm("a", 2))).encode();
         // {"id": 5, "op": "pause", "body": {"vm": "a", "epoch": 2}} in CBOR (RFC 8949)
         assertEquals("00000020a362696405626f7065706175736564626f6479a262766d61616565706f636802", hex(written(frame)));

@@ -257,8 +257,8 @@ class KvmWorkerTest {
             over.set(true);
             assertTrue(await(freed) > 1 << 20, "nothing was freed meanwhile");
 
-            // The held chunks could have been moved. A worker with their old places reports damage and waits for a
-            // repair.
+            // The held chunks could have been moved. A worker that still uses their old locations reports damage and
+            // waits for a repair.
             assertTrue(store.collect(roots, segment -> false, false).movedBytes() >= image.length);
             RemoteMachine late = await(workers.create(spec("e", kernel, "hb_ms=100", files("e", extents)), false));
             await(late.resume());
@@ -370,7 +370,7 @@ class KvmWorkerTest {
     }
 
     @Test
-    void aGuestThatEndsByItselfIsReported() throws Exception {
+    void reportsGuestThatStopsItself() throws Exception {
         RemoteMachine machine = await(workers.create(spec("brief", kernel, "run_s=1"), false));
         await(machine.resume());
         MachineInfo info;
@@ -432,7 +432,7 @@ class KvmWorkerTest {
 
     @Test
     @Tag("soak")
-    void aNetworkWithoutATapIsAConnectionToASocketAsLongAsTheMachineLives() throws Exception {
+    void socketNetworkStaysConnectedForTheMachinesLifetime() throws Exception {
         Path socket = folder("a").resolve("network.sock");
         Nic nic = new Nic(null, socket.toString(), "02:53:44:00:01:02", 1500, 0);
         Devices devices = new Devices(List.of(nic), Map.of());
@@ -453,7 +453,7 @@ class KvmWorkerTest {
 
     @Test
     @Tag("soak")
-    void aKilledWorkerTakesItsGuestsAndNoOther() throws Exception {
+    void killingAWorkerStopsOnlyItsGuests() throws Exception {
         RemoteMachine victim = await(workers.create(spec("victim", kernel, "hb_ms=100"), true));
         RemoteMachine other = await(workers.create(spec("other", kernel, "hb_ms=100"), false));
         await(victim.resume());
@@ -604,7 +604,7 @@ class KvmWorkerTest {
         try {
             return Files.readString(task.resolve("comm")).strip();
         } catch (IOException e) {
-            return ""; // The thread ended meanwhile.
+            return ""; // The thread has exited meanwhile.
         }
     }
 

@@ -40,7 +40,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Real processes of QEMU below real worker processes, which are confined. */
+/** Tests real QEMU processes started by real, sandboxed worker processes. */
 class QemuWorkerTest {
     private static final long LIMIT_S = 60;
     private static final int MEMORY_MIB = 16;
@@ -136,12 +136,12 @@ class QemuWorkerTest {
         try {
             return Files.readSymbolicLink(Path.of("/proc/" + pid + "/cwd")).equals(folder);
         } catch (IOException e) {
-            return false; // It has ended, or is another user's.
+            return false; // The process has exited or belongs to another user.
         }
     }
 
     @Test
-    void aGuestRunsBesideADiskAndIsGoneWhenItIsDestroyed() throws Exception {
+    void guestWithADiskRunsAndIsDestroyed() throws Exception {
         byte[] image = new byte[1 << 20];
         new Random(3).nextBytes(image);
         Path folder = Files.createDirectories(data.resolve("vms").resolve("a"));
@@ -176,7 +176,7 @@ class QemuWorkerTest {
     }
 
     @Test
-    void qemusShareAWorkerAndDieAlone() throws Exception {
+    void qemusShareAWorkerAndFailIndependently() throws Exception {
         RemoteMachine dies = await(workers.start(spec("dies", kernel, null), false));
         RemoteMachine lives = await(workers.start(spec("lives", kernel, null), false));
         assertEquals(dies.workerPid(), lives.workerPid());
@@ -277,7 +277,7 @@ class QemuWorkerTest {
         });
     }
 
-    /** KiB of that file's mapping that other processes have mapped too, by proc(5). */
+    /** Returns the KiB of that file's mapping that are shared with other processes; see proc(5). */
     private static long sharedOf(long pid, Path file) {
         try {
             String maps = Files.readString(Path.of("/proc/" + pid + "/smaps"), StandardCharsets.ISO_8859_1);

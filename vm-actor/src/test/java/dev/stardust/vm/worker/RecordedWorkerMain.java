@@ -76,7 +76,7 @@ final class RecordedWorkerMain {
 
         @Override
         public void onClosed(NodeConnection connection, String why) {
-            // Nodes come and go.
+            // The node disconnected; wait for the next one.
         }
     }
 

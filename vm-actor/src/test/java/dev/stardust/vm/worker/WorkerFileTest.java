@@ -39,7 +39,7 @@ class WorkerFileTest {
     }
 
     @Test
-    void aNewerVersionIsRefusedByName() throws IOException {
+    void errorNamesTheNewerVersion() throws IOException {
         Files.writeString(folder.resolve("worker.json"), GOLDEN.replace("worker 1", "worker 2"));
         String message =
                 assertThrows(IOException.class, () -> WorkerFile.read(folder)).getMessage();

@@ -62,7 +62,7 @@ class WorkerServerTest {
     }
 
     @Test
-    void aMachineGoesThroughItsLife() throws Exception {
+    void machineGoesThroughItsLifecycle() throws Exception {
         WorkerClient client = greeted();
         ask(client, "create", spec("a"));
         ask(client, "resume", new Protocol.Vm("a", 1));
@@ -136,7 +136,7 @@ class WorkerServerTest {
 
     /** This happens when an in-process worker stops while its node reconnects. */
     @Test
-    void aConnectionThatComesWhileItClosesIsClosedToo() throws Exception {
+    void connectionAcceptedDuringCloseIsClosedToo() throws Exception {
         for (int round = 0; round < 50; round++) {
             List<SocketChannel> made = new CopyOnWriteArrayList<>();
             Thread node = new Thread(() -> {
@@ -145,7 +145,7 @@ class WorkerServerTest {
                         made.add(SocketChannel.open(UnixDomainSocketAddress.of(folder.resolve("sock"))));
                     }
                 } catch (IOException e) {
-                    // It listens no more.
+                    // The server has stopped listening.
                 }
             });
             node.start();
@@ -171,7 +171,7 @@ class WorkerServerTest {
     }
 
     @Test
-    void aNameWhoseMachineFailedIsFreeAgain() throws Exception {
+    void failedMachineFreesItsName() throws Exception {
         WorkerClient client = greeted();
         CreateMachine bad =
                 new CreateMachine("a", 1, 8, Cpus.ONE, Boot.of("/k", "fail"), null, "/s", List.of(), Devices.NONE, "");
@@ -192,7 +192,7 @@ class WorkerServerTest {
     }
 
     @Test
-    void aWorkerServesTheNodeItBelongsToInItsVersionOnly() throws Exception {
+    void workerServesOnlyItsOwnNodeAndProtocolVersion() throws Exception {
         WorkerClient client = connect();
         assertEquals(WorkerException.Code.BAD_REQUEST, refusal(client, "status", new Protocol.Vm("a", 1)));
         CompletionException newer = assertThrows(CompletionException.class, () -> client.request(

@@ -48,7 +48,7 @@ class WorkersTest {
     }
 
     @Test
-    void aKilledWorkerTakesItsOwnMachinesOnlyAndEachIsReported() throws Exception {
+    void killedWorkerLosesOnlyItsMachinesAndEachIsReported() throws Exception {
         workers = open(settings(2));
         RemoteMachine a = create("a");
         RemoteMachine b = create("b");
@@ -126,7 +126,7 @@ class WorkersTest {
     }
 
     @Test
-    void machinesWhoseWorkerDiedWhileNoNodeRanAreReportedAtTheStart() throws Exception {
+    void machinesLostWhileTheNodeWasDownAreReportedAtStartup() throws Exception {
         workers = open(settings(50));
         RemoteMachine a = await(workers.create(spec("a", 3, "x=1"), false));
         workers.close();
@@ -141,7 +141,7 @@ class WorkersTest {
     }
 
     @Test
-    void aLivingWorkerWhoseFileIsDamagedIsFoundAllTheSame() throws Exception {
+    void findsRunningWorkerWhoseFileIsDamaged() throws Exception {
         workers = open(settings(50));
         RemoteMachine a = create("a");
         workers.close();
@@ -152,7 +152,7 @@ class WorkersTest {
     }
 
     @Test
-    void aWorkersFileCannotLeadTheNodeToAnotherProcess() throws Exception {
+    void workerFileCannotPointTheNodeAtAnotherProcess() throws Exception {
         workers = open(settings(50));
         RemoteMachine a = create("a");
         workers.close();
@@ -213,7 +213,7 @@ class WorkersTest {
     }
 
     @Test
-    void aDestroyedStrictMachineEndsItsWorker() throws Exception {
+    void destroyingAStrictMachineStopsItsWorker() throws Exception {
         workers = open(settings(50));
         RemoteMachine strict = await(workers.create(spec("s", 1, "x=1"), true));
         await(strict.destroy());
@@ -335,7 +335,7 @@ class WorkersTest {
         return lost;
     }
 
-    /** Kills it and waits until it is gone. */
+    /** Kills a process and waits for it to exit. */
     private static void kill(long pid) throws Exception {
         ProcessHandle process = ProcessHandle.of(pid).orElseThrow();
         process.destroyForcibly();

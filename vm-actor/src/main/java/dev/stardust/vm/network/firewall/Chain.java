@@ -16,9 +16,9 @@ record Chain(String table, String name, String hook, boolean drops, List<Rule> r
     private static final int MAX_JUMPS = 64;
 
     /**
-     * Whether it drops a packet that enters here.
+     * Whether this chain drops the packet.
      *
-     * @param others the chains of its table by name
+     * @param others the chains of the same table, by name
      */
     boolean drops(Packet packet, Map<String, Chain> others) {
         Verdict verdict = pass(packet, others, 0);

@@ -17,7 +17,7 @@ final class Iptables {
 
     private Iptables() {}
 
-    /** Its chains by name. */
+    /** Returns the filter table's chains by name. */
     static Map<String, Chain> read(String saved) {
         Map<String, Chain> chains = new LinkedHashMap<>();
         boolean filter = false;

@@ -23,13 +23,13 @@ class FirewallCheckTest {
         }
     }
 
-    /** Without what was added for the bridge. */
+    /** Returns the rules without those that were added for the bridge. */
     private static String fresh(String rules) {
         return rules.lines().filter(line -> !line.contains("sdbr0")).collect(Collectors.joining("\n"));
     }
 
     @Test
-    void ufwDropsAllUntilItsCommandsAreTyped() throws IOException {
+    void ufwBlocksEverythingUntilSuggestedCommandsRun() throws IOException {
         String rules = file("ufw.rules");
         assertEquals(
                 ALL + "ufw allow in on sdbr0 to any port 53,67 proto udp; ufw route allow in on sdbr0;"
@@ -40,7 +40,7 @@ class FirewallCheckTest {
     }
 
     @Test
-    void firewalldDropsAllButForwardedPortsUntilItsCommandIsTyped() throws IOException {
+    void firewalldAllowsOnlyPublishedPortsUntilSuggestedCommandRuns() throws IOException {
         String rules = file("firewalld.json");
         assertEquals(
                 "the firewall of this host drops DHCP requests from guests, DNS requests from guests, outgoing"
@@ -74,7 +74,7 @@ class FirewallCheckTest {
     }
 
     @Test
-    void rulesThatAreWrittenByHandAreNamed() {
+    void reportsCustomRulesThatBlockTraffic() {
         String chain = "{\"nftables\": [{\"chain\": {\"family\": \"inet\", \"table\": \"filter\", \"name\": \"input\","
                 + " \"type\": \"filter\", \"hook\": \"input\", \"policy\": \"drop\"}}";
         String rule =
@@ -112,7 +112,7 @@ class FirewallCheckTest {
     }
 
     @Property(tries = 500, seed = "1")
-    void anyTextIsRead(@ForAll String one, @ForAll String other) {
+    void toleratesArbitraryInput(@ForAll String one, @ForAll String other) {
         FirewallCheck.ofNat("sdbr0", "*filter\n:INPUT DROP\n-A INPUT " + one, other);
     }
 }
