@@ -122,7 +122,7 @@ static void offer_chains(unsigned d, unsigned q)
 		rings->avail.index += random();
 	asm volatile("mfence" : : : "memory");
 	mmio_write(devices[d].base + QUEUE_NOTIFY, q);
-	/* Changed under the device's feet: flags and links, not what the device may write and how far. */
+	/* Change flags and links while the device reads them, but never the ranges that it may write. */
 	for (unsigned n = below(64); n--;)
 		rings->desc[below(QUEUE_SIZE)].next = below(2 * QUEUE_SIZE);
 	scribble(arenas[d], BUFFERS, ARENA, 64);
@@ -148,8 +148,8 @@ static void touch_register(uint64_t base, unsigned offset)
 static bool touches(uint16_t port, uint16_t first, uint16_t n) { return port > first - 4 && port < first + n; }
 
 /*
- * Any port but the console's, by which the guest speaks, that of the reset, and those of the PICs, which are KVM's: once
- * unmasked they would bring the devices' interrupts under vectors of exceptions.
+ * Uses any port except the console (needed for output), the reset port and KVM's PICs. Unmasked PICs would deliver
+ * device interrupts on exception vectors.
  */
 static void touch_port(void)
 {

@@ -38,7 +38,7 @@ uint8_t blk_buffer[SLOTS][BUFFER] __attribute__((aligned(4096)));
 static struct virtio disk;
 static uint64_t features, capacity;
 static uint16_t collected;
-static uint64_t acknowledged; /* of disk_irqs */
+static uint64_t acknowledged; /* the last acknowledged value of disk_irqs */
 
 static void write_address(uint64_t at, volatile void *p)
 {
@@ -115,7 +115,7 @@ void blk_submit(unsigned slot, enum blk_type type, uint64_t at, size_t bytes)
 
 int blk_collect(uint8_t *result)
 {
-	if (acknowledged != disk_irqs) { /* before the ring is read, else a request that ends in between is missed */
+	if (acknowledged != disk_irqs) { /* acknowledge before reading the ring, or a completion could be missed */
 		acknowledged = disk_irqs;
 		reg_write(disk.interrupt_ack, reg_read(disk.interrupt_status));
 	}

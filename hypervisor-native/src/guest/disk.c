@@ -16,7 +16,7 @@ static struct {
 
 static uint32_t *table; /* a block's generation, 0: never written; BUSY while a request for it is under way */
 #define BUSY (1U << 31)
-static uint64_t blocks, tail; /* of the part that is written: its size in blocks, where it starts in bytes */
+static uint64_t blocks, tail; /* the written area: its size in blocks and its byte offset */
 static uint64_t writes_since_flush, random_state;
 static bool read_is_owed;
 static struct pace pace;
@@ -59,7 +59,7 @@ void disk_print_sha256(void)
 	}
 	sha256_end(&s, blk_buffer[0], 0, hex);
 	print("disk sha256=%s bytes=%lu ms=%lu\n", hex, bytes, ticks_to_us(now() - begin) / 1000);
-	memset(blk_buffer, 0, sizeof blk_buffer); /* a VM's zero pages cost nothing to move or keep */
+	memset(blk_buffer, 0, sizeof blk_buffer); /* zero pages cost nothing to migrate or store */
 }
 
 static uint64_t tail_bytes(void)

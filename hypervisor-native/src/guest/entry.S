@@ -11,13 +11,13 @@
  * There are two entry points. _start is the Linux-style 64-bit entry. pvh_start is the 32-bit PVH entry, whose address
  * is in an ELF note. Our VMM supports both, and QEMU uses the second.
  */
-	.file	"entry.S"		/* else the object's temporary name gets into the image */
+	.file	"entry.S"		/* keeps the object's temporary name out of the image */
 	.set	KCODE, 0x10		/* the selectors of the loader's own GDT, kept */
 	.set	UDATA, 0x23
 	.set	UCODE, 0x2b
 	.set	TSS, 0x30
 	.set	USER_FLAGS, 0x3202	/* IOPL 3, IF */
-	.set	PORTS, 0xd00		/* user mode may use the ports below: the last are those of PCI */
+	.set	PORTS, 0xd00		/* user mode may use all lower ports, up to the PCI ports */
 	.set	LAPIC_EOI, 0xfee000b0
 
 	.section .note.boot, "a", @note
@@ -52,7 +52,7 @@ _start:					/* rsi: Linux's struct boot_params */
 enter:
 	lgdt	gdtr
 	lidt	idtr
-	mov	$tss, %eax		/* a descriptor splits its base in three: more than a relocation can do */
+	mov	$tss, %eax		/* a relocation cannot fill the descriptor's three base fields */
 	mov	%ax, gdt + TSS + 2
 	shr	$16, %eax
 	mov	%al, gdt + TSS + 4
@@ -61,7 +61,7 @@ enter:
 	ltr	%ax
 	mov	$pml4, %eax
 	mov	%rax, %cr3
-	mov	$0xff, %al		/* the PICs are masked before interrupts are let in: GSIs go to them as well */
+	mov	$0xff, %al		/* mask the PICs before enabling interrupts: they receive GSIs too */
 	out	%al, $0x21
 	out	%al, $0xa1
 	mov	$UDATA, %eax
@@ -80,7 +80,7 @@ user:					/* to user mode at rax, on an empty stack */
 /*
  * void idle(uint64_t seen): sleeps until an interrupt comes, unless one came since `seen` was read from irqs.
  * hlt is not allowed in user mode: it traps to on_gp, which does it. The check runs there with interrupts off, so
- * that no wake-up is lost between the caller's last look and the halt.
+ * that no wake-up is lost between the caller's last check and the halt.
  */
 	.globl	idle
 idle:

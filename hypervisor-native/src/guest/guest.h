@@ -22,7 +22,7 @@
 #include <stdint.h>
 
 #define AREAS 0x800000UL
-#define HIGH (1UL << 32) /* where RAM goes on behind the hole for devices */
+#define HIGH (1UL << 32) /* the start of RAM above the device hole */
 #define PAGE 4096UL
 #define MIB (1UL << 20)
 
@@ -33,10 +33,10 @@ void idle(uint64_t seen);
 /* cpu.c: interrupts and time */
 extern uint64_t tsc_khz;
 void cpu_init(void);
-uint64_t map_high(uint64_t tables, uint64_t bytes); /* maps so much from HIGH on; the address behind its page tables */
-uint64_t measure_tsc_khz(void); /* for who is not told; takes 50 ms */
+uint64_t map_high(uint64_t tables, uint64_t bytes); /* maps `bytes` from HIGH; returns the end of the page tables */
+uint64_t measure_tsc_khz(void); /* used if the VMM passes no tsc_khz; takes 50 ms */
 void route_gsi_to_disk(unsigned gsi);
-#define DISK_MESSAGE_ADDRESS 0xfee00000U /* a device that writes this data there interrupts as the disk */
+#define DISK_MESSAGE_ADDRESS 0xfee00000U /* the MSI address and data of the disk interrupt */
 #define DISK_MESSAGE_DATA 0x41U
 void timer_arm(uint64_t ticks); /* at most 4 s */
 static inline uint64_t us_to_ticks(uint64_t us) { return us * tsc_khz / 1000; }
@@ -90,7 +90,7 @@ void sha256_self_test(void);
 /* virtio.c, pci.c: the registers of a virtio device. Both transports have them, at other places and of other widths. */
 enum { BLOCK_DEVICE = 2 };
 struct reg {
-	uint64_t at; /* 0: this transport has none, it reads as 0 and ignores what is written */
+	uint64_t at; /* 0 if the transport lacks this register: reads return 0 and writes are ignored */
 	unsigned bytes;
 };
 struct virtio {
@@ -104,7 +104,7 @@ uint32_t reg_read(struct reg reg);
 void reg_write(struct reg reg, uint32_t value);
 bool mmio_device(const struct device *device, unsigned type, struct virtio *virtio);
 bool has_pci(void);
-bool next_pci_device(unsigned *slot, unsigned type, struct virtio *virtio); /* moves `slot` behind it */
+bool next_pci_device(unsigned *slot, unsigned type, struct virtio *virtio); /* advances `slot` past the device */
 
 /* blk.c: one virtio block device, SLOTS requests in flight */
 #define SLOTS 8
@@ -116,8 +116,8 @@ void blk_init(const struct virtio *device);
 uint64_t blk_bytes(void); /* 0: no disk */
 bool blk_can_flush(void);
 void blk_submit(unsigned slot, enum blk_type type, uint64_t at, size_t bytes);
-int blk_collect(uint8_t *status); /* a slot whose request ended, or -1; status 0 is success */
-void blk_wait(void);		  /* until a request has ended */
+int blk_collect(uint8_t *status); /* a slot with a completed request, or -1; status 0 is success */
+void blk_wait(void);		  /* waits until a request completes */
 
 /* pattern.c: 4 KiB of content that follows from a few numbers */
 enum area { WORKING_SET, FILL, DISK };
@@ -152,5 +152,5 @@ void attack_init(const char *command_line, uint64_t ram_bytes);
 bool attack_step(void);
 
 /* main.c */
-void stamp(uint64_t asked); /* the guest was alive at this moment, after a sleep of so many ticks */
-bool may_complain(void);    /* an error line is still allowed */
+void stamp(uint64_t asked); /* records that the guest is running, after a sleep of `asked` ticks */
+bool may_complain(void);    /* whether another error line may be printed */

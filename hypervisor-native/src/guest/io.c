@@ -103,6 +103,6 @@ void power_off(void)
 {
 	for (;;) {
 		out8(0x64, 0xfe); /* the keyboard controller's reset line */
-		idle(irqs);	  /* where nobody listens at it */
+		idle(irqs);	  /* in case the VMM ignores that port */
 	}
 }

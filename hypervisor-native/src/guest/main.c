@@ -22,7 +22,7 @@ struct e820_entry {
 } __attribute__((packed));
 
 static const char *command_line;
-static uint64_t low_end, high_bytes; /* RAM below 4 GiB is taken to reach from 0 to there; RAM above */
+static uint64_t low_end, high_bytes; /* the end of RAM below 4 GiB; the size of RAM above */
 static uint64_t boot, heartbeats, next_heartbeat, units;
 static uint64_t last_stamp, gap, max_gap; /* last_stamp 0: not counting yet */
 static unsigned complaints;
@@ -95,7 +95,7 @@ static void heartbeat(uint64_t time)
 	uint64_t period = us_to_ticks(options.hb_ms * 1000), g = gap;
 	next_heartbeat += period;
 	if ((int64_t)(time - next_heartbeat) >= 0)
-		next_heartbeat = time + period; /* beats lost in a pause are not made up for */
+		next_heartbeat = time + period; /* skip the heartbeats missed during a pause */
 	max_gap = g > max_gap ? g : max_gap;
 	gap = 0;
 	print("hb n=%lu t_ms=%lu units=%lu gap_us=%lu max_gap_us=%lu wrote_mib=%lu ws_pass=%lu checked=%lu errors=%lu "

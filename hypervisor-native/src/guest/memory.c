@@ -9,7 +9,7 @@
 
 uint64_t wrote_pages, checked_pages, ws_pass, errors;
 static uint64_t ws_pages, fill_pages;
-static uint64_t low, ws_at, fill_at; /* the end of RAM below the hole; places counted without the hole */
+static uint64_t low, ws_at, fill_at; /* the end of RAM below the hole; offsets that exclude the hole */
 static uint64_t write_next, check_next; /* page of the working set; page of both areas, working set first */
 static struct pace write_pace, check_pace;
 
@@ -36,7 +36,7 @@ static void check(uint64_t page)
 	if (may_complain())
 		print("error memory area=%s address=%016lx version=%lu expected=%016lx found=%016lx\n",
 		      area == FILL ? "fill" : "ws", (uint64_t)page_at(page) + m.offset, version, m.expected, m.found);
-	pattern_write(page_at(page), area, page, version); /* made right, so that one fault counts once */
+	pattern_write(page_at(page), area, page, version); /* repair the page, so that one fault counts once */
 }
 
 uint64_t memory_init(uint64_t low_end, uint64_t high_bytes, uint64_t table_bytes)

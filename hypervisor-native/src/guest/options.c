@@ -82,7 +82,7 @@ void options_parse(const char *line)
 	}
 	if (options.attack_steps && (options.disk_read || options.disk_kibs))
 		panic("attack_steps: disk_read=0 and disk_kibs=0 are needed, a device that is attacked serves nothing else");
-	if (!options.tick_us) /* a wake-up costs 150 us under such a KVM: with nothing to write they should be few */
+	if (!options.tick_us) /* a wake-up costs 150 us under an emulating KVM, so an idle guest ticks rarely */
 		options.tick_us = options.rate_mibs || options.disk_kibs ? 5000 : 100000;
 	tsc_khz = options.tsc_khz ? options.tsc_khz : measure_tsc_khz();
 }

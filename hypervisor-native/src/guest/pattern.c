@@ -55,7 +55,7 @@ bool pattern_check(const uint64_t *page, enum area area, uint64_t index, uint64_
 		wrong |= page[i];
 	if (!wrong)
 		return true;
-	/* The fast loops have no early end; the first difference is looked for only now. */
+	/* The fast loops do not exit early, so find the first difference now. */
 	x = key(area, index, version);
 	for (i = 0; i < WORDS; i++) {
 		uint64_t expected = i < n ? x = xorshift(x) : 0;

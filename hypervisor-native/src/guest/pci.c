@@ -84,7 +84,7 @@ static void setup(unsigned slot, struct virtio *virtio)
 			uint32_t offset = read(slot, at + 8);
 			if (kind == COMMON_CONFIG)
 				common_config(address(slot, bar, offset), virtio);
-			else if (kind == NOTIFY) /* that of queue 0 is the first, whatever the multiplier */
+			else if (kind == NOTIFY) /* queue 0 comes first, regardless of the multiplier */
 				virtio->notify = (struct reg){address(slot, bar, offset), 2};
 			else if (kind == DEVICE_CONFIG)
 				virtio->config = address(slot, bar, offset);

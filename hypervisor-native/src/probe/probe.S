@@ -12,13 +12,13 @@ _start:
         mov $1, %ebx
         xor %ecx, %ecx
         lock cmpxchg16b sixteen
-        /* As at every switch of tasks. */
+        /* As in every task switch. */
         mov %cr4, %rax
         or $0x200, %rax                 /* OSFXSR */
         mov %rax, %cr4
         fxsave area
         fxrstor area
-        /* A trap, as Linux patches itself by. */
+        /* A trap, which Linux uses to patch its own code. */
         lea trap(%rip), %rax
         mov %ax, idt + 3 * 16
         shr $16, %rax

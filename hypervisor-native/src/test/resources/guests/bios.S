@@ -6,7 +6,7 @@
         .globl _start
 _start:
 start:
-        mov $0x3f8, %dx             /* in the ROM below 4 GiB: CS is still that of the reset */
+        mov $0x3f8, %dx             /* in the ROM below 4 GiB: CS still has its reset value */
         mov $'R', %al
         out %al, (%dx)
         mov $'O', %al
@@ -40,7 +40,7 @@ low:
         out %al, (%dx)
         loop 2b
 
-        in $0x61, %al               /* the interval timer: its third counter is not done at once, but some time */
+        in $0x61, %al               /* the interval timer: its third counter expires, but not immediately */
         and $0xfd, %al
         or $1, %al
         out %al, $0x61

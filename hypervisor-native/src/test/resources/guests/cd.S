@@ -19,7 +19,7 @@ start:
         call print
 1:      mov %cs, %ax
         mov %ax, %ds
-        mov $end, %si               /* SeaBIOS holds the last letter back */
+        mov $end, %si               /* SeaBIOS buffers the last character */
         call print
         ljmp $0xffff, $0
 

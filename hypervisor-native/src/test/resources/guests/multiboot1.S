@@ -41,7 +41,7 @@ _start: mov $0x80000, %esp
 2:      mov 48(%ebp), %ebx
         mov 44(%ebp), %ecx
         add %ebx, %ecx
-        mov (%ebx), %edi        /* an entry's size, which is before it and not part of it */
+        mov (%ebx), %edi        /* the entry's size, which excludes the size field */
         add $4, %edi
         add $4, %ebx
         call sum_ram

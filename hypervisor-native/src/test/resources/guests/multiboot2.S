@@ -13,9 +13,9 @@
 
         .align 8
 header: .long 0xe85250d6, 0, header_end - header, -(0xe85250d6 + header_end - header)
-        .short 1, 0             /* demands: command line, memory map, ACPI 2.0 */
+        .short 1, 0             /* required: command line, memory map, ACPI 2.0 */
         .long 20, 1, 6, 15, 0
-        .short 6, 0             /* modules at pages */
+        .short 6, 0             /* page-aligned modules */
         .long 8
         .short 5, 1             /* a framebuffer, if there is one */
         .long 20, 640, 480, 32, 0
@@ -25,7 +25,7 @@ header: .long 0xe85250d6, 0, header_end - header, -(0xe85250d6 + header_end - he
 header_end:
 
 _start: mov $0x80000, %esp
-        mov %ebx, %ebp          /* the start of all */
+        mov %ebx, %ebp          /* the start of the boot information */
         call print_hex
         add $8, %ebx            /* a tag */
 1:      mov (%ebx), %eax

@@ -18,7 +18,7 @@ start:
         je 3f
         call print
         jmp 2b
-3:      mov $'.', %al               /* SeaBIOS holds the last letter back */
+3:      mov $'.', %al               /* SeaBIOS buffers the last character */
         call print
         ljmp $0xffff, $0
 

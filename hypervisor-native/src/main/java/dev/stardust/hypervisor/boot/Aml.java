@@ -154,7 +154,7 @@ final class Aml {
         return concat(bytes(AND), left, right, bytes(NO_TARGET));
     }
 
-    /** Terms that are run when the predicate is not zero. */
+    /** Encodes an If block, whose terms run when the predicate is not zero. */
     static byte[] when(byte[] predicate, byte[]... terms) {
         return concat(bytes(IF), sized(predicate, concat(terms)));
     }

@@ -11,7 +11,7 @@ import org.agrona.concurrent.UnsafeBuffer;
  * affect the guest. The caller that opens it must close it.
  */
 public final class BiosRom implements AutoCloseable {
-    /** Where the ROM ends, guest-physical. */
+    /** The guest-physical end address of the ROM. */
     public static final long END = 1L << 32;
 
     /** The pages that KVM reserves lie directly below a ROM of this size. */

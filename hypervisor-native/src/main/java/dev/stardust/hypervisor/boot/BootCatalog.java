@@ -232,9 +232,9 @@ public final class BootCatalog {
     }
 
     /**
-     * The bytes that a BIOS loads for an entry.
+     * Returns the bytes that a BIOS loads for an entry.
      *
-     * @throws BootException if it needs an emulated disk, or lies outside the image
+     * @throws BootException if the entry needs an emulated disk or lies outside the image
      */
     public static byte[] load(IsoImage image, Entry entry) {
         image.check(entry.bootable(), "has a boot entry at sector " + entry.lba() + " that is marked as not bootable");

@@ -64,7 +64,7 @@ final class BootFile implements AutoCloseable {
         }
     }
 
-    /** Takes over an open descriptor. */
+    /** Takes ownership of an open descriptor. */
     BootFile(String name, int fd, long sizeBytes) {
         this(name, new Descriptor(fd), sizeBytes);
     }

@@ -49,9 +49,9 @@ final class BootParams {
     }
 
     /**
-     * Writes the page. The command line is where {@link CommandLine} puts it.
+     * Writes the zero page, which points to the command line that {@link CommandLine} writes.
      *
-     * @param header the setup header, from 0x1f1 on
+     * @param header the setup header, starting at 0x1f1
      */
     static void write(GuestMemory memory, ByteBuffer header, Initrd initrd, long rsdpAddress) {
         ByteBuffer page = ByteBuffer.allocate(SIZE).order(ByteOrder.LITTLE_ENDIAN);

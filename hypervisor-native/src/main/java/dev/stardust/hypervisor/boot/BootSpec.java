@@ -35,15 +35,15 @@ public record BootSpec(Path kernel, Path initrd, String commandLine, Protocol pr
          * {@link CommandLine}).
          */
         AUTO,
-        /** A bzImage by Linux's 64-bit boot protocol. */
+        /** Boots a bzImage with Linux's 64-bit boot protocol. */
         LINUX,
-        /** An ELF64 file by the 32-bit entry that its PVH note names. */
+        /** Boots an ELF64 file at the 32-bit entry point in its PVH note. */
         PVH,
-        /** An ELF64 file by its entry, in long mode, as Linux's 64-bit boot protocol enters it. */
+        /** Boots an ELF64 file at its ELF entry point, in the long mode state of Linux's 64-bit boot protocol. */
         ELF64,
-        /** A file with a Multiboot header, by version 2 of Multiboot if it has that one. */
+        /** Boots a Multiboot kernel, preferring Multiboot 2 if the file has both headers. */
         MULTIBOOT,
-        /** The image of a PC's BIOS, which finds what to boot on the machine's disks; see {@link BiosBoot}. */
+        /** Boots a PC BIOS image, which then boots from the machine's disks; see {@link BiosBoot}. */
         BIOS
     }
 }

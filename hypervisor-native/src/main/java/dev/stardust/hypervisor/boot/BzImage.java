@@ -63,9 +63,9 @@ record BzImage(
     }
 
     /**
-     * Checks an image.
+     * Parses and validates a bzImage.
      *
-     * @throws BootException if it is not one that has the 64-bit boot protocol
+     * @throws BootException if the file is not a bzImage that supports the 64-bit boot protocol
      */
     static BzImage parse(BootFile file) {
         check(matches(file), file, "is not a Linux bzImage");

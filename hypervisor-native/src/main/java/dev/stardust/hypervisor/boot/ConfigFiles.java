@@ -17,7 +17,7 @@ final class ConfigFiles {
     private final Function<String, Optional<String>> reader;
     private int count;
 
-    /** Reads by a function that gives the text at an absolute path. */
+    /** Creates a reader from a function that returns the text of the file at an absolute path. */
     ConfigFiles(Function<String, Optional<String>> reader) {
         this.reader = reader;
     }
@@ -42,9 +42,9 @@ final class ConfigFiles {
     }
 
     /**
-     * Refuses a line or command that is longer than any loader takes.
+     * Rejects a line or command that is longer than any boot loader accepts.
      *
-     * @param length its characters
+     * @param length the length in characters
      */
     static void checkCommand(int length) {
         if (length > MAX_COMMAND) {

@@ -37,13 +37,13 @@ public final class Elf64 {
     private long entry;
 
     /**
-     * A part of the file that goes to memory.
+     * A loadable ELF segment.
      *
      * @param address guest-physical address
-     * @param fileOffset where it starts in the file
-     * @param fileBytes bytes taken from the file
-     * @param memoryBytes bytes it takes in memory; what the file does not have is zero
-     * @param executable whether the entry may lie in it
+     * @param fileOffset the segment's offset in the file
+     * @param fileBytes bytes read from the file
+     * @param memoryBytes the size in memory; bytes beyond {@code fileBytes} are zero
+     * @param executable whether the segment may contain the entry point
      */
     record Segment(long address, long fileOffset, long fileBytes, long memoryBytes, boolean executable) {
         long end() {
@@ -61,9 +61,9 @@ public final class Elf64 {
     }
 
     /**
-     * Checks an executable.
+     * Parses and validates an executable.
      *
-     * @throws BootException if it is not one this machine can run
+     * @throws BootException if this machine cannot run it
      */
     static Elf64 parse(BootFile file) {
         Elf64 elf = new Elf64(file);
@@ -143,7 +143,7 @@ public final class Elf64 {
         return file.name();
     }
 
-    /** Where the kernel is entered. */
+    /** Returns the kernel's entry point. */
     long entry() {
         return entry;
     }
@@ -153,7 +153,7 @@ public final class Elf64 {
         return segments.stream().anyMatch(s -> s.executable() && address >= s.address() && address < s.end());
     }
 
-    /** The description of the first note of that kind, to be taken as little-endian, or null. */
+    /** Returns the little-endian content of the first note with this owner and type, or null. */
     ByteBuffer note(String owner, int type) {
         for (ElfNote note : notes) {
             if (note.owner().equals(owner) && note.type() == type) {
@@ -163,7 +163,7 @@ public final class Elf64 {
         return null;
     }
 
-    /** In the order of their addresses. */
+    /** Returns the segments in address order. */
     List<Segment> segments() {
         return List.copyOf(segments);
     }
@@ -174,7 +174,7 @@ public final class Elf64 {
     }
 
     /**
-     * Copies the segments to memory that is zeroed.
+     * Copies the segments to guest memory, which must be zeroed.
      *
      * @throws BootException if they do not fit or the file cannot be read
      */

@@ -19,10 +19,10 @@ record ElfNote(String owner, int type, ByteBuffer description) {
     /**
      * Reads the notes of one segment.
      *
-     * @param file what error texts call the file
+     * @param file the file's name for error messages
      * @param in the segment
-     * @param alignment that of the segment; 8 pads to 8 bytes, anything else to 4, as binutils do it
-     * @throws BootException if a note reaches out of the segment
+     * @param alignment the segment's alignment; as in binutils, 8 pads to 8 bytes and any other value to 4
+     * @throws BootException if a note extends beyond the segment
      */
     static List<ElfNote> parse(String file, ByteBuffer in, long alignment) {
         long pad = alignment == Long.BYTES ? Long.BYTES : Integer.BYTES;

@@ -62,10 +62,10 @@ final class Fadt {
     private Fadt() {}
 
     /**
-     * The table without its header.
+     * Returns the table without its header.
      *
      * @param facs guest-physical address of the FACS, if there is one
-     * @param dsdt that of the DSDT
+     * @param dsdt guest-physical address of the DSDT
      */
     static byte[] content(AcpiPlatform platform, int facs, int dsdt) {
         Fadt fadt = new Fadt();

@@ -65,7 +65,7 @@ final class GrubConfig {
         variables.put("grub_cpu", "i386");
     }
 
-    /** The Linux entries of the configuration that starts with this text at this absolute path. */
+    /** Returns the Linux entries of a configuration, given the absolute path and text of its top-level file. */
     static List<IsoBootConfig.Entry> parse(ConfigFiles files, String path, String text) {
         GrubConfig config = new GrubConfig(files, path);
         config.readFile(text, new Menu(List.of()), 0);
@@ -77,7 +77,7 @@ final class GrubConfig {
         while (readBlock(script, menu, null, depth)) {}
     }
 
-    /** Reads until a brace closes the block; false if the text ended before. */
+    /** Reads up to the block's closing brace. Returns false if the text ends first. */
     private boolean readBlock(GrubScript script, Menu menu, Loader loader, int depth) {
         if (depth > MAX_DEPTH) {
             throw new BootException(path + " has blocks or files nested deeper than " + MAX_DEPTH);

@@ -16,7 +16,7 @@ public interface ImageReader {
      */
     void read(long offset, ByteBuffer into) throws IOException;
 
-    /** Reads a file, which stays the caller's to close. */
+    /** Returns a reader for a file. The caller must close the file. */
     static ImageReader of(FileChannel file) {
         return (offset, into) -> {
             long at = offset;

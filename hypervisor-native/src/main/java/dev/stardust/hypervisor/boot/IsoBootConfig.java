@@ -70,9 +70,9 @@ public final class IsoBootConfig {
     }
 
     /**
-     * Every configuration that the image has, also those without a Linux entry.
+     * Returns all boot configurations in the image, including those without a Linux entry.
      *
-     * @throws BootException if one cannot be read
+     * @throws BootException if a configuration cannot be read
      */
     public static List<IsoBootConfig> findAll(IsoImage image) {
         return Stream.concat(
@@ -113,9 +113,9 @@ public final class IsoBootConfig {
     }
 
     /**
-     * An entry by its number, from 1, its title or its id; the default one for null.
+     * Selects an entry by number (from 1), title or id. Null selects the default entry.
      *
-     * @throws BootException if there is no such entry; it lists those that are there
+     * @throws BootException if there is no such entry; the message lists the available entries
      */
     public Entry choose(String which) {
         for (int i = 0; i < entries.size(); i++) {

@@ -115,7 +115,7 @@ final class IsoDirectory {
         return new IsoFile(name, fields.link() ? IsoFile.Kind.LINK : kind, extents);
     }
 
-    /** {@code KERNEL.;1} is KERNEL. */
+    /** Returns the name without its version and trailing dot: {@code KERNEL.;1} becomes {@code KERNEL}. */
     private static String plainName(ByteBuffer record) {
         byte[] name = new byte[Byte.toUnsignedInt(record.get(NAME_BYTES))];
         record.get(NAME, name);

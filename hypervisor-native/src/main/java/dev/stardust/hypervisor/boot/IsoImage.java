@@ -53,8 +53,8 @@ public final class IsoImage implements Closeable {
     /**
      * Reads the volume descriptors of an image.
      *
-     * @param name what error texts call it
-     * @param sizeBytes its length
+     * @param name the image's name for error messages
+     * @param sizeBytes the image's size
      * @throws BootException if it is not an ISO 9660 image
      */
     public IsoImage(String name, ImageReader reader, long sizeBytes) {
@@ -135,10 +135,10 @@ public final class IsoImage implements Closeable {
     }
 
     /**
-     * Finds a file or directory. Letters match whatever their case when nothing matches exactly.
+     * Finds a file or directory. Matching ignores case if there is no exact match.
      *
-     * @param path names separated by slashes from the root on; {@code .} and {@code ..} are taken
-     * @throws BootException if a directory on the way is damaged
+     * @param path a slash-separated path from the root; may contain {@code .} and {@code ..}
+     * @throws BootException if a directory in the path is damaged
      */
     public Optional<IsoFile> find(String path) {
         IsoFile at = root;
@@ -199,7 +199,7 @@ public final class IsoImage implements Closeable {
     /**
      * Copies a file to a channel.
      *
-     * @throws IOException if the channel does not take it
+     * @throws IOException if writing fails
      */
     public void copy(IsoFile file, WritableByteChannel to) throws IOException {
         for (IsoFile.Extent extent : file.extents()) {
@@ -212,7 +212,7 @@ public final class IsoImage implements Closeable {
         }
     }
 
-    /** A part of the image that was checked to lie in it. */
+    /** Returns a byte range after checking that it lies within the image. */
     IsoFile.Extent extent(long offset, long bytes) {
         check(
                 offset >= 0 && bytes >= 0 && offset <= sizeBytes - bytes,
@@ -233,7 +233,7 @@ public final class IsoImage implements Closeable {
         return into.flip();
     }
 
-    /** Printable ASCII without the padding; what is not printable is a question mark. */
+    /** Returns a text field without its padding. Characters other than printable ASCII become question marks. */
     static String text(ByteBuffer from, int at, int length) {
         byte[] bytes = Arrays.copyOfRange(from.array(), from.arrayOffset() + at, from.arrayOffset() + at + length);
         return new String(bytes, StandardCharsets.ISO_8859_1)

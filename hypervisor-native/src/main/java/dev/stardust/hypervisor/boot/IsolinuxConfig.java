@@ -46,7 +46,7 @@ final class IsolinuxConfig {
         this.folder = folder;
     }
 
-    /** The Linux entries of the configuration that starts with this text at this absolute path. */
+    /** Returns the Linux entries of a configuration, given the absolute path and text of its top-level file. */
     static List<IsoBootConfig.Entry> parse(ConfigFiles files, String path, String text) {
         IsolinuxConfig config = new IsolinuxConfig(files, ConfigFiles.folder(path));
         config.read(text);

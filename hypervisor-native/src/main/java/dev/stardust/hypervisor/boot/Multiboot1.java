@@ -54,7 +54,7 @@ final class Multiboot1 implements MultibootKernel {
         return header < 0 ? Optional.empty() : Optional.of(new Multiboot1(file, start(file), header));
     }
 
-    /** Where a file has a header whose checksum is right, or -1. */
+    /** Returns the offset of a header with a valid checksum, or -1. */
     static int offset(BootFile file) {
         ByteBuffer in = start(file);
         for (int at = 0; at <= in.capacity() - HEADER_BYTES; at += Integer.BYTES) {
@@ -85,7 +85,7 @@ final class Multiboot1 implements MultibootKernel {
         return BOOT_MAGIC;
     }
 
-    /** The structure, then the memory map, the list of modules, and the texts. */
+    /** Lays out the information structure, followed by the memory map, the module list and the strings. */
     @Override
     public byte[] information(MultibootInfo info, long at) {
         List<MultibootInfo.Module> modules = info.modules();

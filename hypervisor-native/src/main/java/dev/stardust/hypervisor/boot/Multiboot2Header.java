@@ -35,7 +35,7 @@ final class Multiboot2Header {
 
     private static final int CONSOLE_REQUIRED = 1;
 
-    /** Types of information by their numbers. */
+    /** The names of the boot information types, indexed by type number. */
     private static final List<String> INFORMATION = List.of(
             "end",
             "command line",
@@ -108,7 +108,7 @@ final class Multiboot2Header {
         return offset < 0 ? Optional.empty() : Optional.of(new Multiboot2Header(file, start(file), offset));
     }
 
-    /** Where a file has a header whose checksum is right, or -1. */
+    /** Returns the offset of a header with a valid checksum, or -1. */
     static int offset(BootFile file) {
         ByteBuffer in = start(file);
         for (int at = 0; at <= in.capacity() - HEADER_BYTES; at += ALIGNMENT) {
@@ -156,7 +156,7 @@ final class Multiboot2Header {
                 }
             }
             case FRAMEBUFFER -> refuse(tag, "a framebuffer");
-            case MODULE_ALIGNMENT -> {} // every module starts a page
+            case MODULE_ALIGNMENT -> {} // modules are always page-aligned
             case EFI_BOOT_SERVICES -> refuse(tag, "EFI boot services");
             case EFI_ENTRY_32, EFI_ENTRY_64 -> refuse(tag, "an EFI entry");
             case RELOCATABLE -> readRelocation(sized(tag, 24));

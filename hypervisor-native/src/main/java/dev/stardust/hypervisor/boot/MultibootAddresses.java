@@ -18,7 +18,7 @@ import java.util.List;
 record MultibootAddresses(long header, long load, long loadEnd, long bssEnd) {
     private static final long FROM_FILE_START = 0xffff_ffffL;
 
-    /** Reads them from a header. */
+    /** Reads the addresses from a header. */
     static MultibootAddresses read(ByteBuffer in, int at) {
         return new MultibootAddresses(word(in, at), word(in, at + 4), word(in, at + 8), word(in, at + 12));
     }

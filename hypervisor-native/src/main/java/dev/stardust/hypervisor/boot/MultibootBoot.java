@@ -33,7 +33,8 @@ final class MultibootBoot {
     /**
      * Loads a kernel with its modules.
      *
-     * @throws BootException if it has no Multiboot header, demands what there is not, or something does not fit
+     * @throws BootException if the kernel has no Multiboot header or requires an unsupported feature, or if memory
+     *     is too small
      */
     static EntryState load(BootFile file, BootSpec spec, BootTarget target) {
         check(

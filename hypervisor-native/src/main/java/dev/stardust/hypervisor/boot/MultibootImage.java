@@ -32,9 +32,9 @@ final class MultibootImage {
     }
 
     /**
-     * Checks pieces.
+     * Validates the segments.
      *
-     * @throws BootException if they cannot be loaded as they are
+     * @throws BootException if they cannot be loaded
      */
     MultibootImage(BootFile file, List<Piece> unsorted, long entry) {
         this.file = file;
@@ -90,17 +90,17 @@ final class MultibootImage {
         return pieces.get(pieces.size() - 1).end();
     }
 
-    /** Where it is entered. */
+    /** Returns the entry point. */
     long entry() {
         return entry;
     }
 
-    /** The same image entered elsewhere. */
+    /** Returns a copy with a different entry point. */
     MultibootImage enteredAt(long address) {
         return new MultibootImage(file, pieces, address);
     }
 
-    /** The same image, all of it at other addresses. */
+    /** Returns a copy with all addresses shifted by {@code bytes}. */
     MultibootImage movedBy(long bytes) {
         List<Piece> moved = pieces.stream()
                 .map(piece ->
@@ -109,7 +109,7 @@ final class MultibootImage {
         return new MultibootImage(file, moved, entry + bytes);
     }
 
-    /** Copies it to RAM, which is zeroed. */
+    /** Copies the image to guest RAM, which must be zeroed. */
     void copyTo(GuestMemory memory) {
         for (Piece piece : pieces) {
             file.copyTo(memory, piece.address(), piece.fileOffset(), piece.fileBytes());

@@ -27,17 +27,17 @@ record MultibootInfo(
      */
     record Module(long start, long end, String commandLine) {}
 
-    /** The same with modules that are in their places. */
+    /** Returns a copy with the loaded modules. */
     MultibootInfo with(List<Module> placed) {
         return new MultibootInfo(commandLine, placed, memory, rsdp, loadAddress);
     }
 
-    /** KiB of RAM from address 0 on, at most 640. */
+    /** Returns the KiB of RAM starting at address 0, at most 640. */
     int lowKib() {
         return (int) Math.min(MAX_LOW_KIB, ramFrom(0) >> 10);
     }
 
-    /** KiB of RAM from 1 MiB on, up to the first hole; below 2 to the 32. */
+    /** Returns the KiB of RAM between 1 MiB and the first hole, capped to fit in 32 bits. */
     int highKib() {
         return (int) Math.min(0xffff_ffffL, ramFrom(HIGH) >> 10);
     }
@@ -52,7 +52,7 @@ record MultibootInfo(
                 .orElse(0);
     }
 
-    /** Bytes of all modules' texts with their NULs. */
+    /** Returns the total size of the module command lines, including their NULs. */
     int moduleTextBytes() {
         return modules.stream()
                 .mapToInt(module -> terminated(module.commandLine()).length)

@@ -16,10 +16,10 @@ sealed interface MultibootKernel permits Multiboot1, Multiboot2 {
     long magic();
 
     /**
-     * The information structure.
+     * Returns the boot information structure.
      *
-     * @param at the guest-physical address where it will be; its length does not depend on it
-     * @throws BootException if the kernel demands something that {@code info} does not have
+     * @param at the structure's guest-physical address, which does not affect its length
+     * @throws BootException if the kernel requires information that {@code info} lacks
      */
     byte[] information(MultibootInfo info, long at);
 
@@ -29,9 +29,9 @@ sealed interface MultibootKernel permits Multiboot1, Multiboot2 {
     }
 
     /**
-     * Reads the header of a kernel, that of version 2 if it has both; none if it has neither.
+     * Reads a kernel's Multiboot header, preferring version 2. Returns empty if there is none.
      *
-     * @throws BootException if the kernel cannot be loaded, or demands what there is not
+     * @throws BootException if the kernel cannot be loaded or requires an unsupported feature
      */
     static Optional<MultibootKernel> find(BootFile file) {
         Optional<Multiboot2> second = Multiboot2.find(file);

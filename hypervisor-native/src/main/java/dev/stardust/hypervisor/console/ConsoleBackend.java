@@ -8,16 +8,16 @@ import org.agrona.MutableDirectBuffer;
  * non-blocking. A slow reader loses output, and input is buffered until the guest reads it.
  */
 public interface ConsoleBackend extends AutoCloseable {
-    /** Takes a byte that the guest printed. */
+    /** Receives one byte of guest output. */
     void output(byte value);
 
-    /** Takes bytes that the guest printed. */
+    /** Receives guest output. */
     void output(DirectBuffer from, int offset, int length);
 
     /** Flushes buffered output, including an incomplete line. */
     void flush();
 
-    /** Moves typed bytes that wait, at most {@code length}; returns how many. */
+    /** Reads at most {@code length} bytes of buffered input and returns the count. */
     int input(MutableDirectBuffer into, int offset, int length);
 
     /**

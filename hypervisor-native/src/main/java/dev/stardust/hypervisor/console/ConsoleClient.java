@@ -16,7 +16,7 @@ final class ConsoleClient {
     /** Whether output can no longer be sent to the client. Its remaining input is still read. */
     private boolean outputClosed;
 
-    /** Attaches at a position of the output. */
+    /** Creates a client that receives the output from position {@code from}. */
     ConsoleClient(int fd, long from) {
         this.fd = fd;
         this.seen = from;

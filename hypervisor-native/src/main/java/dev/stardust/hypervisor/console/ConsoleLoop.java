@@ -25,7 +25,7 @@ public final class ConsoleLoop implements AutoCloseable {
     private int nextId;
     private volatile boolean running = true;
 
-    /** Starts the thread under that name. */
+    /** Starts the loop's thread with the given name. */
     public ConsoleLoop(String name) {
         epoll.add(wake.fd(), WAKE);
         thread = new Thread(null, this::run, name, STACK_BYTES);

@@ -43,11 +43,11 @@ public final class ConsoleServer implements ConsoleBackend {
     private volatile Runnable onInput = () -> {};
 
     /**
-     * Listens at a path; a socket that a dead process left there is replaced.
+     * Listens on a path, replacing a stale socket.
      *
-     * @param log where output goes besides; the caller closes it after this
+     * @param log also receives the output; the caller closes it after this server
      * @throws IllegalArgumentException if the path is too long for a socket
-     * @throws dev.stardust.hypervisor.libc.NativeException if another process listens there
+     * @throws dev.stardust.hypervisor.libc.NativeException if another process is listening on the path
      */
     public ConsoleServer(Path path, ConsoleBackend log, ConsoleLoop loop) {
         this.path = path;
@@ -176,7 +176,7 @@ public final class ConsoleServer implements ConsoleBackend {
         return clients.size();
     }
 
-    /** Detaches everybody and removes the socket. */
+    /** Disconnects all clients and removes the socket. */
     @Override
     public synchronized void close() {
         if (closed) {

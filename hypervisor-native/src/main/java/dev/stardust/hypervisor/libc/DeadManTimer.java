@@ -20,7 +20,7 @@ public final class DeadManTimer {
     private static final int SIGKILL = 9;
     private static final long SECOND_NS = 1_000_000_000;
 
-    /** {@code struct sigevent}: its signal at 8; at 12 SIGEV_SIGNAL, which is 0. */
+    /** {@code struct sigevent}: the signal is at offset 8, and the notification type SIGEV_SIGNAL (0) at 12. */
     private static final int SIGEVENT_BYTES = 64;
 
     private static final int SIGNAL_AT = 8;

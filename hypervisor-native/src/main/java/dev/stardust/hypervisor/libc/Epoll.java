@@ -6,13 +6,13 @@ import java.nio.ByteOrder;
 
 /** Wraps an epoll(7) instance that reports ready file descriptors by a 64-bit token. Waiting does not allocate. */
 public final class Epoll implements AutoCloseable {
-    /** Conditions of a descriptor: there is something to read. */
+    /** The descriptor is readable. */
     public static final int IN = 1;
 
     /** The descriptor is writable. */
     public static final int OUT = 4;
 
-    /** It failed; always watched. */
+    /** The descriptor has an error. Always watched. */
     public static final int ERR = 8;
 
     /** The peer has disconnected. Always watched. */
@@ -55,7 +55,7 @@ public final class Epoll implements AutoCloseable {
         add(watched, token, IN);
     }
 
-    /** Reports {@code token} each time that there is more to read than before (edge-triggered). */
+    /** Reports {@code token} each time new data arrives (edge-triggered). */
     public void addEdge(int watched, long token) {
         add(watched, token, IN | EPOLLET);
     }
@@ -65,7 +65,7 @@ public final class Epoll implements AutoCloseable {
         add(watched, token, IN | OUT | RDHUP | EPOLLET);
     }
 
-    /** Reports {@code token} each time that the descriptor takes more writes than before (edge-triggered). */
+    /** Reports {@code token} each time the descriptor becomes writable (edge-triggered). */
     public void addWritableEdge(int watched, long token) {
         add(watched, token, OUT | EPOLLET);
     }
@@ -84,7 +84,7 @@ public final class Epoll implements AutoCloseable {
         Libc.check(Libc.C.epoll_ctl(fd, EPOLL_CTL_DEL, watched, 0), "epoll_ctl del");
     }
 
-    /** Waits until something is ready; returns how many tokens there are, 0 after the timeout. One thread. */
+    /** Waits for events and returns the number of ready descriptors, or 0 on timeout. Call from one thread only. */
     public int await(int timeoutMs) {
         int ready = Libc.C.epoll_wait(fd, eventsAddress, maxEvents, timeoutMs);
         if (ready < 0) {

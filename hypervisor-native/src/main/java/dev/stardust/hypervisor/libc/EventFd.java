@@ -22,7 +22,7 @@ public final class EventFd implements AutoCloseable {
         return fd;
     }
 
-    /** Adds one. A counter that is full (2^64 - 2) is signalled already, which is all that matters. Allocates nothing. */
+    /** Increments the counter. A full counter (2^64 - 2) is already signalled, so it is no error. Does not allocate. */
     public void signal() {
         try {
             long written = Libc.C.write(fd, oneAddress, Long.BYTES);
@@ -34,7 +34,7 @@ public final class EventFd implements AutoCloseable {
         }
     }
 
-    /** Sets the counter to zero; false when it was. One thread at a time. Allocates nothing. */
+    /** Resets the counter. Returns false if it was already zero. Not thread-safe. Does not allocate. */
     public boolean drain() {
         try {
             long read = Libc.C.read(fd, counterAddress, Long.BYTES);

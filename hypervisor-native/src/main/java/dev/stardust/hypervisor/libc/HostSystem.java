@@ -15,7 +15,7 @@ public enum HostSystem {
     /** The system of this host. */
     public static final HostSystem HERE = named(System.getenv().getOrDefault(VARIABLE, System.getProperty("os.name")));
 
-    /** Whether it is Linux. */
+    /** Whether this host runs Linux. */
     public static final boolean IS_LINUX = HERE == LINUX;
 
     /** Returns the system for Java's {@code os.name}. Unknown names map to Linux, and {@link SelfTest} rejects them. */

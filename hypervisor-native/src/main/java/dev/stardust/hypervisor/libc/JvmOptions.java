@@ -10,7 +10,7 @@ public final class JvmOptions {
 
     private JvmOptions() {}
 
-    /** The options for a JVM of the version that runs this. */
+    /** Returns the options for the running JVM's version. */
     public static List<String> ofNative() {
         return ofNative(Runtime.version().feature());
     }

@@ -148,7 +148,7 @@ public interface LibC {
     @IgnoreError
     long dlsym(long handle, long name);
 
-    /** Seven parameters, so that the stub is right; {@code f} is the kernel's sixth argument. */
+    /** Has seven parameters to avoid the jnr-ffi bug. {@code f} is the system call's sixth argument. */
     @SaveError
     long syscall(long number, long a, long b, long c, long d, long e, long f);
 }

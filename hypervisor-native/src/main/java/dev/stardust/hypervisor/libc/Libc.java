@@ -48,8 +48,8 @@ public final class Libc {
     }
 
     /**
-     * Makes a zeroed file that lives in memory only ({@code memfd_create(2)}) and goes with its last mapping and
-     * descriptor; the caller closes the descriptor.
+     * Creates a zeroed in-memory file ({@code memfd_create(2)}), which is freed with its last mapping and descriptor.
+     * The caller closes the descriptor.
      *
      * @param name shown in {@code /proc/PID/maps}
      */

@@ -24,7 +24,7 @@ public final class ListeningSockets {
         return inTable(Path.of("/proc/thread-self/net/unix"), socket);
     }
 
-    /** The same for the network namespace of another process. */
+    /** Like {@link #has(Path)}, for the network namespace of another process. */
     public static boolean has(Path socket, Process process) {
         return inTable(Path.of("/proc/" + process.pid() + "/net/unix"), socket);
     }

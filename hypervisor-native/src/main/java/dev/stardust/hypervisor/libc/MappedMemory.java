@@ -61,7 +61,7 @@ public final class MappedMemory implements AutoCloseable {
         return map(length, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_NORESERVE, fd, 0);
     }
 
-    /** A part of a file, read only; the offset is a multiple of the page size. */
+    /** Maps part of a file read-only. The offset must be a multiple of the page size. */
     public static MappedMemory readOnly(int fd, long offset, long length) {
         return map(length, PROT_READ, MAP_SHARED, fd, offset);
     }
@@ -76,7 +76,7 @@ public final class MappedMemory implements AutoCloseable {
         overlay(at, length, MAP_SHARED, fd);
     }
 
-    /** As {@link #overlayShared}, but copied page by page when written; the file does not change. */
+    /** Like {@link #overlayShared}, but copy-on-write, so the file does not change. */
     public void overlayCopyOnWrite(long at, long length, int fd) {
         overlay(at, length, MAP_PRIVATE | MAP_NORESERVE, fd);
     }

@@ -44,7 +44,7 @@ public final class OwnerOnly {
         }
     }
 
-    /** Whether its mode lets others read it. */
+    /** Returns whether the file's mode lets other users read it. */
     public static boolean isExposed(Path file) throws IOException {
         return MODES
                 && !Collections.disjoint(

@@ -16,7 +16,7 @@ public final class SelfTest {
     /**
      * Runs all checks, within a millisecond.
      *
-     * @throws IllegalStateException that says what is wrong with this machine or JVM
+     * @throws IllegalStateException if the host or JVM fails a check; the message gives the reason
      */
     public static void run() {
         if (!HostSystem.IS_LINUX) {
@@ -35,7 +35,7 @@ public final class SelfTest {
         checkLastArgument();
     }
 
-    /** jnr-ffi 2.2.17 hands over the sixth of exactly six integer arguments wrong, so no binding may have six. */
+    /** Rejects bindings with exactly six integer arguments, because jnr-ffi 2.2.17 passes the sixth incorrectly. */
     static void checkBindings(Class<?> bindings) {
         for (Method method : bindings.getMethods()) {
             boolean integers = Arrays.stream(method.getParameterTypes()).allMatch(Class::isPrimitive);

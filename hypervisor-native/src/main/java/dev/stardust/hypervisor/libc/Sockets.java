@@ -11,7 +11,7 @@ public final class Sockets {
 
     private Sockets() {}
 
-    /** Sets an option of Linux that is a number; false where it is unknown, and on other systems. */
+    /** Sets an integer socket option. Returns false if the kernel does not support it or the host is not Linux. */
     public static boolean setOption(int fd, int level, int name, int value) {
         if (!HostSystem.IS_LINUX) {
             return false;

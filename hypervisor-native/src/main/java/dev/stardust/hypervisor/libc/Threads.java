@@ -4,7 +4,7 @@ package dev.stardust.hypervisor.libc;
 public final class Threads {
     private Threads() {}
 
-    /** Waits for a thread's end even when interrupted: what the thread uses is freed next. */
+    /** Waits for a thread to exit, even if interrupted, because the caller frees the thread's resources next. */
     public static void join(Thread thread) {
         boolean interrupted = false;
         while (thread.isAlive()) {

@@ -22,7 +22,7 @@ public final class TimerFd implements AutoCloseable {
     private final long specAddress = Libc.address(spec);
     private boolean closed;
 
-    /** The descriptor; readable from when the timer goes off until it is set again. */
+    /** Returns the descriptor, which is readable from the timer's expiry until the timer is set again. */
     public int fd() {
         return fd;
     }

@@ -16,7 +16,7 @@ import java.nio.charset.StandardCharsets;
  * </pre>
  */
 public final class UnixAddress {
-    /** Most bytes of a path, with a NUL behind it. */
+    /** The maximum path length in bytes, excluding the NUL. */
     public static final int MAX_PATH_BYTES = 107;
 
     static final int AF_UNIX = 1;
@@ -54,15 +54,15 @@ public final class UnixAddress {
     }
 
     /**
-     * An address whose path ends with a number, at first with none.
+     * Returns an address whose path takes a numeric suffix, initially absent.
      *
-     * @throws IllegalArgumentException if the path is too long for the longest number
+     * @throws IllegalArgumentException if the path with the longest suffix is too long
      */
     public static UnixAddress numbered(String prefix) {
         return new UnixAddress(prefix, MAX_DIGITS);
     }
 
-    /** Puts a number, all 32 bits of it without a sign, behind the prefix. Allocates nothing. */
+    /** Sets the suffix to an unsigned 32-bit number. Does not allocate. */
     public void setNumber(int number) {
         long left = Integer.toUnsignedLong(number);
         int digits = 1;
@@ -77,12 +77,12 @@ public final class UnixAddress {
         bytes.put(end, (byte) 0);
     }
 
-    /** Where it is, as long as this object is reachable. */
+    /** Returns the structure's native address, valid while this object is reachable. */
     long address() {
         return address;
     }
 
-    /** Its bytes with the NUL. */
+    /** Returns the structure's length in bytes, including the NUL. */
     int length() {
         return end + 1;
     }

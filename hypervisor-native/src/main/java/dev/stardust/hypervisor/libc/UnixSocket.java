@@ -27,7 +27,7 @@ public final class UnixSocket {
     private static final int SYS_RECVMSG = 47;
     private static final int MSG_CMSG_CLOEXEC = 0x4000_0000;
 
-    /** Behind a msghdr its iovec, and behind that a cmsghdr with room for one descriptor. */
+    /** Buffer layout: a msghdr, its iovec, and a cmsghdr with space for one descriptor. */
     private static final int VECTOR_AT = 56;
 
     private static final int CONTROL_AT = 72;
@@ -36,15 +36,15 @@ public final class UnixSocket {
     private UnixSocket() {}
 
     /**
-     * Listens at a path, for this user alone. A socket that a dead process left there is replaced.
+     * Listens on a path that only this user can access, replacing a stale socket.
      *
-     * @throws NativeException if another process listens there, or the path cannot be used
+     * @throws NativeException if another process is listening on the path, or the path cannot be used
      */
     public static int listen(Path path, int backlog) {
         UnixAddress address = UnixAddress.of(path.toString());
         int fd = Libc.check(open(), "socket");
         try {
-            // Set before the path exists, so that nobody else can connect in between.
+            // Set the mode before binding, so that other users can never connect.
             Libc.check(Libc.C.fchmod(fd, OWNER_ONLY), "fchmod of a socket");
             int bound = bind(fd, address);
             if (bound == -Errno.EADDRINUSE && isStale(path, address)) {
@@ -90,7 +90,7 @@ public final class UnixSocket {
         return Libc.C.socket(UnixAddress.AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     }
 
-    /** A new connection's descriptor, or a negative error number: EAGAIN when none waits. */
+    /** Returns a new connection's descriptor, or a negative errno. EAGAIN means that no connection is pending. */
     public static int accept(int listener) {
         int fd = Libc.C.accept4(listener, 0, 0, SOCK_NONBLOCK | SOCK_CLOEXEC);
         return fd < 0 ? -Libc.errno() : fd;
@@ -119,19 +119,19 @@ public final class UnixSocket {
         }
     }
 
-    /** Bytes that the socket took, or a negative error number; no signal when the other side is gone. */
+    /** Returns the number of bytes sent, or a negative errno. Never raises SIGPIPE. */
     public static long send(int fd, long address, long length) {
         long sent = Libc.C.send(fd, address, length, MSG_NOSIGNAL);
         return sent < 0 ? -Libc.errno() : sent;
     }
 
-    /** Bytes read, 0 when the other side writes no more, or a negative error number. */
+    /** Returns the number of bytes read, 0 at the end of the stream, or a negative errno. */
     public static long receive(int fd, long address, long length) {
         long received = Libc.C.recv(fd, address, length, 0);
         return received < 0 ? -Libc.errno() : received;
     }
 
-    /** As {@link #receive}, and leaves the bytes where they are. */
+    /** Like {@link #receive}, but does not consume the bytes. */
     public static long peek(int fd, long address, long length) {
         long received = Libc.C.recv(fd, address, length, MSG_PEEK);
         return received < 0 ? -Libc.errno() : received;

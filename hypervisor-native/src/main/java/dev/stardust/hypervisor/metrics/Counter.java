@@ -11,12 +11,12 @@ public final class Counter {
         add(1);
     }
 
-    /** Adds; a plain write, since nobody else writes. */
+    /** Adds to the counter. No atomic update is needed, because there is only one writer. */
     public void add(long amount) {
         value.setRelease(value.getPlain() + amount);
     }
 
-    /** What was added so far. */
+    /** Returns the current total. */
     public long get() {
         return value.get();
     }

@@ -23,7 +23,7 @@ public record DeviceMetrics(
         return new DeviceMetrics(numbers, new TreeMap<>(), latencies);
     }
 
-    /** The same with gauges. */
+    /** Returns a copy with the given gauges. */
     public DeviceMetrics withGauges(Map<String, Long> now) {
         return new DeviceMetrics(counters, new TreeMap<>(now), latencies);
     }

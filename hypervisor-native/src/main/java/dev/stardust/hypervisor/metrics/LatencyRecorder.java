@@ -17,12 +17,12 @@ public final class LatencyRecorder {
     private Histogram interval;
     private Histogram total;
 
-    /** Records a duration; one outside of the range counts as its nearer end. */
+    /** Records a duration, clamped to the histogram's range. */
     public void record(long durationNs) {
         recorder.recordValue(Math.max(0, Math.min(durationNs, HIGHEST_NS)));
     }
 
-    /** All that was recorded so far. */
+    /** Returns the statistics of all samples so far. */
     public synchronized Latency read() {
         interval = recorder.getIntervalHistogram(interval);
         if (total == null) {

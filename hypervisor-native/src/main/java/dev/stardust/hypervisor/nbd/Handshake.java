@@ -70,7 +70,7 @@ final class Handshake {
         return (flags & ~known) == 0;
     }
 
-    /** Answers one option; false when it was the last one. */
+    /** Handles one option. Returns false if the handshake is over. */
     private boolean option() {
         if (!input.await(OPTION_HEADER_BYTES) || input.nextLong() != Nbd.IHAVEOPT) {
             return false;
@@ -225,7 +225,7 @@ final class Handshake {
         return reply(option, Nbd.REP_ACK);
     }
 
-    /** The queries of a whole option; nothing when they are not as they should be. */
+    /** Parses an option's queries. Returns empty if they are malformed. */
     private static Optional<String[]> queries(ByteBuffer data) {
         int count = data.remaining() < Integer.BYTES ? -1 : data.getInt();
         if (count < 0 || count > MAX_QUERIES) {
@@ -245,7 +245,7 @@ final class Handshake {
         return new NegotiatedExport(export, export.backend().sizeBytes(), structured, export.equals(allocationOf));
     }
 
-    /** No name means the one export, if there is just one. */
+    /** Finds an export by name. An empty name selects the only export, if there is exactly one. */
     private Optional<NbdExport> find(String name) {
         if (name.isEmpty()) {
             return exports.size() == 1 ? Optional.of(exports.get(0)) : Optional.empty();
@@ -253,7 +253,7 @@ final class Handshake {
         return exports.stream().filter(e -> e.name().equals(name)).findFirst();
     }
 
-    /** A string behind its length; null when it is not whole, or too long. */
+    /** Reads a length-prefixed string. Returns null if it is truncated or too long. */
     private static String string(ByteBuffer data) {
         int length = data.remaining() < Integer.BYTES ? -1 : data.getInt();
         return length < 0 || length > MAX_NAME_BYTES || length > data.remaining() ? null : text(data, length);
@@ -273,7 +273,7 @@ final class Handshake {
         return reply(option, type, ByteBuffer.allocate(0));
     }
 
-    /** Sends a reply whose data ends at the buffer's position; false when the client is gone. */
+    /** Sends a reply whose data ends at the buffer's position. Returns false if the client has disconnected. */
     private boolean reply(int option, int type, ByteBuffer data) {
         ByteBuffer whole = ByteBuffer.allocate(Long.BYTES + 3 * Integer.BYTES + data.position())
                 .putLong(Nbd.OPTION_REPLY_MAGIC)

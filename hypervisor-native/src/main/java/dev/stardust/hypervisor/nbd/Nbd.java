@@ -16,7 +16,7 @@ final class Nbd {
     static final int SIMPLE_REPLY_MAGIC = 0x6744_6698;
     static final int STRUCTURED_REPLY_MAGIC = 0x668e_33ef;
 
-    /** Handshake flags, and the client's of the same names. */
+    /** Handshake flags. The client flags of the same names have the same values. */
     static final int FLAG_FIXED_NEWSTYLE = 1;
 
     static final int FLAG_NO_ZEROES = 1 << 1;
@@ -78,7 +78,7 @@ final class Nbd {
     static final int EINVAL = 22;
     static final int ENOSPC = 28;
 
-    /** Size constraints in bytes that are advertised; they are those that hold without being advertised. */
+    /** The advertised size constraints in bytes, which equal the protocol's defaults. */
     static final int MIN_BLOCK = 1;
 
     static final int PREFERRED_BLOCK = 4096;

@@ -11,12 +11,12 @@ import org.slf4j.LoggerFactory;
  * started on demand.
  */
 final class NbdConnection {
-    /** Most requests of a client that are served at a time. */
+    /** The maximum number of concurrent requests per client. */
     static final int MAX_THREADS = 4;
 
     private static final Logger LOG = LoggerFactory.getLogger(NbdConnection.class);
 
-    /** Backends decompress chunks on it. */
+    /** Large enough for backends to decompress chunks on these threads. */
     private static final int STACK_BYTES = 256 << 10;
 
     private final NbdServer server;
@@ -33,15 +33,15 @@ final class NbdConnection {
 
     private final AtomicInteger waiting = new AtomicInteger();
 
-    /** Under {@link #turn}: no more requests are read. */
+    /** Whether reading of requests has stopped. Guarded by {@link #turn}. */
     private boolean ended;
 
-    /** Under {@link #turn}. */
+    /** The number of threads started. Guarded by {@link #turn}. */
     private int started;
 
     private volatile NegotiatedExport agreed;
 
-    /** Under this object's lock; the last thread that ends closes the socket. */
+    /** The number of live threads; the last to exit closes the socket. Guarded by this. */
     private int threads;
 
     private boolean closed;
@@ -55,7 +55,7 @@ final class NbdConnection {
         output = new SocketOutput(socket);
     }
 
-    /** Begins with the handshake. */
+    /** Starts the first thread, which runs the handshake. */
     void start() {
         startThread(this::handshakeAndServe);
     }
@@ -107,7 +107,7 @@ final class NbdConnection {
         }
     }
 
-    /** Waits for this thread's turn and a request; false when there are no more. */
+    /** Waits for this thread's turn and reads a request. Returns false if the connection is finished. */
     private boolean receive(RequestServer requests) {
         waiting.incrementAndGet();
         synchronized (turn) {
@@ -154,7 +154,7 @@ final class NbdConnection {
         return output.isSending();
     }
 
-    /** Ends the connection, whatever is under way; its threads end soon. */
+    /** Shuts down the connection, even with requests in flight. Its threads exit shortly afterwards. */
     synchronized void hangUp() {
         if (!closed) {
             socket.hangUp();

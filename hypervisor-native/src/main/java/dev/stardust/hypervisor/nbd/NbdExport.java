@@ -21,7 +21,7 @@ public record NbdExport(String name, BlockBackend backend, boolean readOnly) {
         }
     }
 
-    /** What a client may do. */
+    /** Returns the NBD transmission flags, which list the operations that a client may use. */
     int transmissionFlags() {
         int flags = Nbd.FLAG_HAS_FLAGS | Nbd.FLAG_SEND_FLUSH | Nbd.FLAG_SEND_FUA | Nbd.FLAG_CAN_MULTI_CONN;
         return flags | (readOnly ? Nbd.FLAG_READ_ONLY : Nbd.FLAG_SEND_TRIM | Nbd.FLAG_SEND_WRITE_ZEROES);

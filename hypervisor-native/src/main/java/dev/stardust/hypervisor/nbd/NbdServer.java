@@ -44,20 +44,20 @@ public final class NbdServer implements AutoCloseable {
     private final Set<NbdConnection> connections = new HashSet<>();
     private volatile boolean closed;
 
-    /** Under this object's lock. */
+    /** Whether a client has ever selected a disk. Guarded by this. */
     private boolean wasUsed;
 
-    /** When an error of a disk was last logged, and how many have not been since; under this object's lock. */
+    /** The time of the last logged disk error, and the number of errors suppressed since. Guarded by this. */
     private long loggedNanos = System.nanoTime() - LOG_PAUSE_NANOS;
 
     private long unlogged;
 
     /**
-     * Listens at a path; a socket that a dead process left there is replaced.
+     * Listens on a path, replacing a stale socket.
      *
-     * @param exports the disks, of different names; a client that gives no name gets the one disk, if there is just one
-     * @throws IllegalArgumentException if the path is too long for a socket, or two disks have one name
-     * @throws NativeException if another process listens there
+     * @param exports the disks, with distinct names; if there is only one, a client may omit its name
+     * @throws IllegalArgumentException if the path is too long for a socket, or two disks have the same name
+     * @throws NativeException if another process is listening on the path
      */
     public NbdServer(Path path, List<NbdExport> exports) {
         this(path, exports, HANDSHAKE_LIMIT_MS, ANSWER_LIMIT_MS);
@@ -135,12 +135,12 @@ public final class NbdServer implements AutoCloseable {
         return transfers;
     }
 
-    /** A client has chosen a disk. */
+    /** Records that a client has selected a disk. */
     synchronized void agreed() {
         wasUsed = true;
     }
 
-    /** A client is gone, and all its threads with it. */
+    /** Removes a connection after all its threads have exited. */
     synchronized void ended(NbdConnection connection) {
         connections.remove(connection);
         if (connections.isEmpty()) {
@@ -183,7 +183,7 @@ public final class NbdServer implements AutoCloseable {
         }
     }
 
-    /** Serves requests again, those that were held first. */
+    /** Resumes serving requests, starting with the blocked ones. */
     public void resume() {
         gate.release();
     }

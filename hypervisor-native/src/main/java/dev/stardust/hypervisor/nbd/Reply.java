@@ -23,7 +23,7 @@ final class Reply {
     /** A chunk with the offset before the data. */
     static final int DATA_CHUNK_BYTES = CHUNK_BYTES + Long.BYTES;
 
-    /** A chunk that tells an error, without a text. */
+    /** The size of an error chunk without a message. */
     static final int ERROR_CHUNK_BYTES = CHUNK_BYTES + Integer.BYTES + Short.BYTES;
 
     private Reply() {}

@@ -19,7 +19,7 @@ final class Request {
     private long offset;
     private long length;
 
-    /** Takes a header that is at hand; false when it is none. */
+    /** Parses a buffered request header. Returns false if it is invalid. */
     boolean parse(SocketInput from) {
         int magic = from.nextInt();
         flags = from.nextShort();
@@ -65,7 +65,7 @@ final class Request {
         };
     }
 
-    /** Clients are known to set FUA on anything. */
+    /** FUA is always allowed, because some clients set it on every command. */
     private int allowedFlags() {
         return switch (type) {
             case Nbd.CMD_WRITE_ZEROES -> Nbd.CMD_FLAG_FUA | Nbd.CMD_FLAG_NO_HOLE;

@@ -11,7 +11,7 @@ final class RequestGate {
     private boolean closed;
     private int underWay;
 
-    /** Waits while the gate is held; false when it is closed, and the request is not to be served. */
+    /** Waits while the gate is held. Returns false if the gate is closed; the request must then not be served. */
     synchronized boolean enter() {
         boolean interrupted = false;
         while (held && !closed) {
@@ -30,7 +30,7 @@ final class RequestGate {
         return !closed;
     }
 
-    /** Ends what {@link #enter} began. */
+    /** Marks a request that passed {@link #enter} as finished. */
     synchronized void exit() {
         underWay--;
         if (underWay == 0 && held) {
@@ -64,7 +64,7 @@ final class RequestGate {
         notifyAll();
     }
 
-    /** Refuses all requests that are held or come. */
+    /** Rejects all blocked and future requests. */
     synchronized void close() {
         closed = true;
         notifyAll();

@@ -13,7 +13,7 @@ import org.slf4j.LoggerFactory;
  * It allocates only on errors.
  */
 final class RequestServer implements AutoCloseable {
-    /** Most extents of an answer. */
+    /** The maximum number of extents in a reply. */
     static final int MAX_EXTENTS = 4096;
 
     private static final Logger LOG = LoggerFactory.getLogger(RequestServer.class);
@@ -29,7 +29,7 @@ final class RequestServer implements AutoCloseable {
     private final RequestGate gate;
     private final Request request = new Request();
 
-    /** Takes replies without data. */
+    /** The buffer for replies without data. */
     private final MappedMemory memory = MappedMemory.anonymous(MappedMemory.PAGE_SIZE);
 
     private final UnsafeBuffer head = new UnsafeBuffer(memory.address(), MappedMemory.PAGE_SIZE);
@@ -37,7 +37,7 @@ final class RequestServer implements AutoCloseable {
     /** The data of the request that is being served, or null. */
     private Transfer transfer;
 
-    /** What the request is to be answered with, as far as it is known. */
+    /** The NBD error code for the current request, or 0 if it has not failed so far. */
     private int error;
 
     RequestServer(

@@ -10,7 +10,7 @@ import org.agrona.concurrent.UnsafeBuffer;
  * call. Not thread-safe. It allocates only the arrays that it returns.
  */
 final class SocketInput implements AutoCloseable {
-    /** Most bytes that are read ahead, and that {@link #await} can have at hand. */
+    /** The read-ahead buffer's size, which is also the limit for {@link #await}. */
     static final int CAPACITY = 64 << 10;
 
     private final LocalListener.Connection socket;
@@ -43,22 +43,22 @@ final class SocketInput implements AutoCloseable {
         return true;
     }
 
-    /** The next of the bytes at hand as 16 bits without a sign. */
+    /** Consumes an unsigned 16-bit value from the buffer. */
     int nextShort() {
         return buffer.getShort(take(Short.BYTES), Nbd.ORDER) & 0xFFFF;
     }
 
-    /** The next of the bytes at hand as 32 bits. */
+    /** Consumes a 32-bit value from the buffer. */
     int nextInt() {
         return buffer.getInt(take(Integer.BYTES), Nbd.ORDER);
     }
 
-    /** The next of the bytes at hand as 64 bits. */
+    /** Consumes a 64-bit value from the buffer. */
     long nextLong() {
         return buffer.getLong(take(Long.BYTES), Nbd.ORDER);
     }
 
-    /** The next of the bytes at hand. */
+    /** Consumes {@code length} bytes from the buffer. */
     byte[] nextBytes(int length) {
         byte[] bytes = new byte[length];
         buffer.getBytes(take(length), bytes);

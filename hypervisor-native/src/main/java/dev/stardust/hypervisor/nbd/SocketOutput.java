@@ -14,7 +14,7 @@ final class SocketOutput {
         this.socket = socket;
     }
 
-    /** Sends all of it; false when the client is gone. Allocates nothing. */
+    /** Sends the whole range. Returns false if the client has disconnected. Does not allocate. */
     synchronized boolean send(long address, long length) {
         sending = true;
         try {
@@ -32,7 +32,7 @@ final class SocketOutput {
         }
     }
 
-    /** Sends what lies before the buffer's position; false when the client is gone. */
+    /** Sends the bytes up to the buffer's position. Returns false if the client has disconnected. */
     boolean send(ByteBuffer written) {
         ByteBuffer copy = ByteBuffer.allocateDirect(written.position()).put(written.flip());
         try {

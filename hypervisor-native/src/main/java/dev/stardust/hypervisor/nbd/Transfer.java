@@ -8,21 +8,21 @@ import org.agrona.concurrent.UnsafeBuffer;
  * that were never used consume no host memory.
  */
 final class Transfer implements AutoCloseable {
-    /** Most bytes of data; longer requests are served by pieces. */
+    /** The data capacity in bytes. Longer requests are served in pieces. */
     static final int DATA_BYTES = 2 << 20;
 
-    /** Where the data begins: the header's last byte lies before it. */
+    /** The offset of the data. The reply header ends directly before it. */
     static final int DATA = MappedMemory.PAGE_SIZE;
 
     private final MappedMemory memory = MappedMemory.anonymous(DATA + DATA_BYTES);
     private final UnsafeBuffer buffer = new UnsafeBuffer(memory.address(), DATA + DATA_BYTES);
 
-    /** The whole of it. */
+    /** Returns the whole buffer, including the header space. */
     UnsafeBuffer buffer() {
         return buffer;
     }
 
-    /** The native address of that byte of it. */
+    /** Returns the native address of the byte at {@code index}. */
     long address(int index) {
         return memory.address() + index;
     }

@@ -17,7 +17,7 @@ final class TransferPool {
         free.addLast(transfer);
     }
 
-    /** Gives back the memory of those that nobody uses. */
+    /** Frees the idle buffers. */
     synchronized void trim() {
         free.forEach(Transfer::close);
         free.clear();

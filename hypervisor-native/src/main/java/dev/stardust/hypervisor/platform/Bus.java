@@ -18,20 +18,20 @@ public final class Bus {
     private BusDevice[] devices = {};
 
     /**
-     * Makes an empty bus.
+     * Creates an empty bus.
      *
-     * @param name what error texts call it
+     * @param name the bus's name for error messages
      */
     public Bus(String name) {
         this.name = name;
     }
 
     /**
-     * Gives a range to a device.
+     * Assigns an address range to a device.
      *
      * @param base the first address
      * @param length number of addresses, at least 1
-     * @throws IllegalArgumentException if the range wraps around or another device owns part of it
+     * @throws IllegalArgumentException if the range wraps around or overlaps another device
      */
     public void add(long base, long length, BusDevice device) {
         long end = base + length;
@@ -54,7 +54,7 @@ public final class Bus {
     }
 
     /**
-     * A read of the guest.
+     * Handles a guest read.
      *
      * @param width 1 to 8 bytes
      * @return the value in the low {@code width} bytes
@@ -74,7 +74,7 @@ public final class Bus {
     }
 
     /**
-     * A write of the guest.
+     * Handles a guest write.
      *
      * @param width 1 to 8 bytes
      * @param value the value in the low {@code width} bytes; the rest is ignored

@@ -19,10 +19,10 @@ import java.util.SortedMap;
  * The directory is a count of 4 bytes and entries of 64, big-endian: size 4, number 2, reserved 2, name 56 with its NUL.
  */
 public final class FirmwareConfig implements BusDevice {
-    /** Its first port. */
+    /** The first I/O port. */
     public static final int BASE = 0x510;
 
-    /** Ports it owns. */
+    /** The number of I/O ports. */
     public static final int PORTS = 2;
 
     private static final int SELECTOR = 0;
@@ -36,7 +36,7 @@ public final class FirmwareConfig implements BusDevice {
     private static final int DIRECTORY = 0x19;
     private static final int FIRST_FILE = 0x20;
 
-    /** The ports that are described here, and nothing more. */
+    /** The feature bits: only the port interface, without DMA. */
     private static final byte INTERFACE = 1;
 
     private static final int ENTRY_BYTES = 64;
@@ -48,10 +48,10 @@ public final class FirmwareConfig implements BusDevice {
     private int next;
 
     /**
-     * Makes the device.
+     * Creates the device.
      *
-     * @param vcpus vCPUs that run and that may come, told as two items that are no files
-     * @param files content by name, at most 55 characters of ASCII each
+     * @param vcpus the vCPU count, reported as both the current and the maximum count in two numbered items
+     * @param files file contents by name; a name has at most 55 ASCII characters
      */
     public FirmwareConfig(int vcpus, SortedMap<String, byte[]> files) {
         items.put(SIGNATURE, "QEMU".getBytes(StandardCharsets.US_ASCII));

@@ -12,13 +12,13 @@ package dev.stardust.hypervisor.platform;
  * </pre>
  */
 public final class PmRegisters implements BusDevice {
-    /** Its first port. */
+    /** The first I/O port. */
     public static final int BASE = 0x608;
 
-    /** Ports it owns. */
+    /** The number of I/O ports. */
     public static final int PORTS = 6;
 
-    /** Its interrupt (SCI): a pin of the IOAPIC that no other device has. */
+    /** The ACPI interrupt (SCI), on an IOAPIC pin that no other device uses. */
     public static final int GSI = 22;
 
     /** The event block: status and enable. */
@@ -35,7 +35,7 @@ public final class PmRegisters implements BusDevice {
     private final byte[] registers = new byte[PORTS];
 
     /**
-     * Makes them.
+     * Creates the registers.
      *
      * @param powerOff called on the vCPU's thread when the guest powers off
      */

@@ -17,10 +17,10 @@ import org.agrona.concurrent.UnsafeBuffer;
  * </pre>
  */
 public final class PowerController implements BusDevice {
-    /** Its first port. */
+    /** The first I/O port. */
     public static final int BASE = 0x600;
 
-    /** Ports it owns. */
+    /** The number of I/O ports. */
     public static final int PORTS = 4;
 
     public static final int SLEEP_CONTROL = 0;
@@ -31,13 +31,13 @@ public final class PowerController implements BusDevice {
     /** The sleep type that is S5, soft off. */
     public static final int SLEEP_TYPE_S5 = 5;
 
-    /** What resets when it is written to the reset register. */
+    /** The value that resets the machine when written to the reset register. */
     public static final int RESET_VALUE = 1;
 
     /** The event bit for a power button press. */
     public static final int POWER_BUTTON = 1;
 
-    /** Bytes of {@link #save}. */
+    /** The size of the state that {@link #save} returns. */
     public static final int STATE_SIZE = Integer.BYTES;
 
     private static final int SLEEP_TYPE_SHIFT = 2;
@@ -50,11 +50,11 @@ public final class PowerController implements BusDevice {
     private final AtomicInteger pending = new AtomicInteger();
 
     /**
-     * Makes the controller.
+     * Creates the controller.
      *
-     * @param line of the events, an edge-triggered interrupt
+     * @param line the edge-triggered interrupt for events
      * @param powerOff called on the vCPU's thread when the guest powers off
-     * @param reset called on the vCPU's thread when the guest asks for a reset
+     * @param reset called on the vCPU's thread when the guest requests a reset
      */
     public PowerController(InterruptLine line, Runnable powerOff, Runnable reset) {
         this.line = line;
@@ -64,7 +64,7 @@ public final class PowerController implements BusDevice {
 
     @Override
     public long read(long offset, int width) {
-        // Only the event register holds anything; a wider access reads it in its place.
+        // Only the event register is non-zero. A wider read returns it at its byte position.
         long at = EVENTS - offset;
         return at >= 0 && at < width ? (long) pending.getAndSet(0) << (at * Byte.SIZE) : 0;
     }
@@ -84,7 +84,7 @@ public final class PowerController implements BusDevice {
         }
     }
 
-    /** Whether a byte powers off when it is written to a sleep control register, be it this one or that of a PC. */
+    /** Returns whether writing this byte to a sleep control register (this device's or a PC's) powers off. */
     static boolean entersS5(int value) {
         return (value & SLEEP_ENABLE) != 0 && ((value >> SLEEP_TYPE_SHIFT) & SLEEP_TYPE_MASK) == SLEEP_TYPE_S5;
     }

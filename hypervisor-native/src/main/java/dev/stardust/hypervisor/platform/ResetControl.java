@@ -6,10 +6,10 @@ package dev.stardust.hypervisor.platform;
  * all ones. This device claims all of them, so that a 32-bit write to 0xcf8 is not mistaken for a reset.
  */
 public final class ResetControl implements BusDevice {
-    /** Its first port. */
+    /** The first I/O port. */
     public static final int BASE = 0xcf8;
 
-    /** Ports it owns. */
+    /** The number of I/O ports. */
     public static final int PORTS = 8;
 
     private static final int REGISTER = 1;
@@ -18,9 +18,9 @@ public final class ResetControl implements BusDevice {
     private final Runnable reset;
 
     /**
-     * Makes the register.
+     * Creates the register.
      *
-     * @param reset called on the vCPU's thread when the guest asks for a reset
+     * @param reset called on the vCPU's thread when the guest requests a reset
      */
     public ResetControl(Runnable reset) {
         this.reset = reset;

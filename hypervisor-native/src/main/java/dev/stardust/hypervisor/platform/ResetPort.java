@@ -13,9 +13,9 @@ public final class ResetPort implements BusDevice {
     private final Runnable reset;
 
     /**
-     * Makes the port.
+     * Creates the port.
      *
-     * @param reset called on the vCPU's thread when the guest asks for a reset
+     * @param reset called on the vCPU's thread when the guest requests a reset
      */
     public ResetPort(Runnable reset) {
         this.reset = reset;

@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
  * As a console backend, this class provides no input.
  */
 public final class SerialLog implements ConsoleBackend {
-    /** Bytes a log file may grow to. */
+    /** The maximum log file size in bytes. */
     public static final int LIMIT = 4 << 20;
 
     private static final Logger LOG = LoggerFactory.getLogger(SerialLog.class);
@@ -46,7 +46,7 @@ public final class SerialLog implements ConsoleBackend {
     private boolean failing;
 
     /**
-     * Opens or makes the file.
+     * Opens or creates the file.
      *
      * @throws UncheckedIOException if it cannot be opened for writing
      */

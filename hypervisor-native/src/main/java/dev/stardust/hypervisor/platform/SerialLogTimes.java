@@ -61,7 +61,7 @@ public final class SerialLogTimes {
         }
     }
 
-    /** Follows a log that has lost its first {@code bytes} bytes. */
+    /** Adjusts the marks after the first {@code bytes} bytes were removed from the log. */
     void dropFirst(long bytes) throws IOException {
         List<Mark> kept = new ArrayList<>();
         for (Mark mark : read()) {

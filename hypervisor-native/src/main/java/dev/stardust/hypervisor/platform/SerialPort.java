@@ -15,13 +15,13 @@ public final class SerialPort implements BusDevice {
     /** First port of COM1. */
     public static final int COM1 = 0x3f8;
 
-    /** Ports it owns. */
+    /** The number of I/O ports. */
     public static final int PORTS = 8;
 
     /** Global system interrupt of COM1. */
     public static final int COM1_GSI = 4;
 
-    /** Bytes of {@link #save}. */
+    /** The size of the state that {@link #save} returns. */
     public static final int STATE_SIZE = 32;
 
     private static final int RBR_THR_DLL = 0;
@@ -75,7 +75,7 @@ public final class SerialPort implements BusDevice {
     private int scr;
     private int divisor = 1;
 
-    /** Makes a port as it is after power-on. */
+    /** Creates a port in its power-on state. */
     public SerialPort(ConsoleBackend host, InterruptLine line) {
         this.host = host;
         this.line = line;
@@ -178,7 +178,7 @@ public final class SerialPort implements BusDevice {
         } else {
             host.output((byte) value);
         }
-        // The byte is gone at once, so the holding register is empty again: writing re-arms the interrupt.
+        // Transmission is instant, so the holding register is empty again and each write re-arms the interrupt.
         thrEmptyPending = true;
     }
 

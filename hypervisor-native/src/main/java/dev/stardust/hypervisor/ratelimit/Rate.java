@@ -10,7 +10,7 @@ package dev.stardust.hypervisor.ratelimit;
  * @param oneTimeBurst additional initial tokens that are never refilled
  */
 public record Rate(long perSecond, long burst, long oneTimeBurst) {
-    /** Highest rate that can be asked for. */
+    /** The highest allowed rate. */
     public static final long MAX_PER_SECOND = 8_000_000_000L;
 
     /** No limit at all. */

@@ -15,9 +15,9 @@ public final class RateLimiter {
     private boolean unlimited;
 
     /**
-     * Makes one whose buckets are full.
+     * Creates a limiter with full buckets.
      *
-     * @param clockNs a clock that never goes back, such as {@code System::nanoTime}
+     * @param clockNs a monotonic clock, such as {@code System::nanoTime}
      */
     public RateLimiter(RateLimit limit, LongSupplier clockNs) {
         this.clockNs = clockNs;

@@ -33,7 +33,7 @@ final class TokenBucket {
         return Math.max(0, owedNs(nowNs) + costNs - burstNs);
     }
 
-    /** Takes tokens, as many as {@link #waitNs} allowed. */
+    /** Takes tokens. Call only after {@link #waitNs} has returned 0 for them. */
     void take(long nowNs, long tokens) {
         if (rate.limits()) {
             long free = Math.min(oneTime, tokens);
@@ -46,7 +46,7 @@ final class TokenBucket {
         return Math.max(0, paidAtNs - nowNs);
     }
 
-    /** How long that many tokens take to come, rounded up. */
+    /** Returns the time to refill this many tokens, rounded up. */
     private long costNs(long tokens) {
         long perSecond = rate.perSecond();
         long seconds = tokens / perSecond;

@@ -21,7 +21,7 @@ final class BpfProgram {
         instructions = new ArrayList<>();
     }
 
-    /** A copy that can go on differently. */
+    /** Creates a copy that can be extended independently. */
     BpfProgram(BpfProgram begin) {
         instructions = new ArrayList<>(begin.instructions);
     }
@@ -42,7 +42,7 @@ final class BpfProgram {
         add(BPF_JMP | BPF_JEQ, whenTrue, whenFalse, value);
     }
 
-    /** Compares without sign. */
+    /** Uses an unsigned comparison. */
     void jumpIfAtLeast(long value, int whenTrue, int whenFalse) {
         add(BPF_JMP | BPF_JGE, whenTrue, whenFalse, value);
     }
@@ -65,7 +65,7 @@ final class BpfProgram {
         return List.copyOf(instructions);
     }
 
-    /** As {@code struct sock_filter[]}, off the heap. */
+    /** Encodes the program as an off-heap {@code struct sock_filter[]}. */
     ByteBuffer encode() {
         ByteBuffer bytes =
                 ByteBuffer.allocateDirect(instructions.size() * SockFilter.SIZE).order(ByteOrder.nativeOrder());

@@ -111,8 +111,8 @@ public final class Landlock {
     }
 
     /**
-     * Restricts the calling thread for good. Other threads of the process that live already are not affected. The thread
-     * must have given up new privileges.
+     * Permanently restricts the calling thread, which must have no_new_privs set. Other existing threads are not
+     * affected.
      *
      * @throws NativeException if this kernel has no Landlock
      */
@@ -134,7 +134,7 @@ public final class Landlock {
         }
     }
 
-    /** All rights on files that a kernel of this version knows. */
+    /** Returns all file system rights that this ABI version supports. */
     private static long filesOf(int abi) {
         long newest = abi >= 5
                 ? LANDLOCK_ACCESS_FS_IOCTL_DEV

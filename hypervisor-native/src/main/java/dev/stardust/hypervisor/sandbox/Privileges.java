@@ -12,7 +12,7 @@ import java.nio.ByteOrder;
 /** Drops a thread's Linux capabilities and prevents it from gaining privileges through exec. See capabilities(7). */
 final class Privileges {
     private static final int HEADER_BYTES = 8;
-    /** Two structures of effective, permitted and inheritable. */
+    /** Two structures, each with the effective, permitted and inheritable sets. */
     private static final int DATA_BYTES = 2 * 3 * Integer.BYTES;
 
     private Privileges() {}

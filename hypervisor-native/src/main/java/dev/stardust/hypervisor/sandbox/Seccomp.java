@@ -36,7 +36,7 @@ public final class Seccomp {
         program.end(SECCOMP_RET_KILL_PROCESS);
     }
 
-    /** Allows calls whatever their arguments are. */
+    /** Allows calls with any arguments. */
     public Seccomp allow(Syscall... calls) {
         for (Syscall call : calls) {
             program.jumpIfEqual(call.number(), 0, 1);
@@ -64,14 +64,14 @@ public final class Seccomp {
         return this;
     }
 
-    /** Refuses a call with another error than EPERM, for callers that then do something else. */
+    /** Fails a call with an errno other than EPERM, so that the caller uses its fallback. */
     public Seccomp refuse(Syscall call, int errno) {
         program.jumpIfEqual(call.number(), 0, 1);
         program.end(SECCOMP_RET_ERRNO | errno);
         return this;
     }
 
-    /** Refuses calls whatever their arguments are. */
+    /** Fails calls with EPERM, regardless of their arguments. */
     public Seccomp refuse(Syscall... calls) {
         for (Syscall call : calls) {
             refuse(call, Errno.EPERM);
@@ -93,9 +93,9 @@ public final class Seccomp {
     }
 
     /**
-     * Puts the filter on every thread of this process, for good.
+     * Permanently installs the filter on every thread of this process.
      *
-     * @throws IllegalStateException if the kernel does not do it
+     * @throws IllegalStateException if the kernel rejects it
      */
     public void install() {
         Libc.check(Libc.C.prctl((int) PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), "setting no_new_privs");

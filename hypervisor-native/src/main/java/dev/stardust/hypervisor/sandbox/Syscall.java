@@ -146,12 +146,12 @@ public enum Syscall {
         this.number = number;
     }
 
-    /** Its number. */
+    /** Returns the system call number. */
     public int number() {
         return number;
     }
 
-    /** Its name in the manual. */
+    /** Returns the name used in the man pages. */
     String text() {
         return name().toLowerCase(Locale.ROOT);
     }

@@ -18,7 +18,7 @@ final class AtomicBits {
         bits.set(value);
     }
 
-    /** Sets bits; tells whether any of them was not set before. */
+    /** Sets bits. Returns whether any of them was clear before. */
     boolean set(int mask) {
         int old;
         do {

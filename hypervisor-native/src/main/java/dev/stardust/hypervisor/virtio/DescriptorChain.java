@@ -51,12 +51,12 @@ public final class DescriptorChain {
         count++;
     }
 
-    /** Index of the first descriptor, by which the driver knows the request. */
+    /** Returns the index of the first descriptor, which identifies the request to the driver. */
     int head() {
         return head;
     }
 
-    /** RAM that the addresses are in. */
+    /** Returns the guest memory that contains the buffers. */
     public GuestMemory memory() {
         return memory;
     }
@@ -109,7 +109,7 @@ public final class DescriptorChain {
         }
     }
 
-    /** Copies the readable part behind its first {@code skip} bytes, at most {@code length} of it; returns how many. */
+    /** Copies at most {@code length} bytes of the readable part, starting at offset {@code skip}. Returns the count. */
     public int read(long skip, MutableDirectBuffer into, int length) {
         long left = skip;
         int done = 0;
@@ -143,12 +143,12 @@ public final class DescriptorChain {
         return write(0, from, 0, length);
     }
 
-    /** Copies into the writable part behind its first {@code skip} bytes, as many as fit; returns how many. */
+    /** Copies as many bytes as fit into the writable part, starting at offset {@code skip}. Returns the count. */
     public int write(long skip, DirectBuffer from, int length) {
         return write(skip, from, 0, length);
     }
 
-    /** As {@link #write(long, DirectBuffer, int)}, but from {@code offset} of the buffer on. */
+    /** Like {@link #write(long, DirectBuffer, int)}, but starts at {@code offset} in the source buffer. */
     public int write(long skip, DirectBuffer from, int offset, int length) {
         long left = skip;
         int done = 0;

@@ -13,7 +13,7 @@ public interface DeviceHost {
     /** The guest's memory, for a device whose queues are {@link VirtioDevice#servedElsewhere served elsewhere}. */
     GuestMemory memory();
 
-    /** Where the driver has a queue, for such a device; null if it does not use it. */
+    /** Returns a queue's location, for such a device. Null if the driver does not use the queue. */
     RemoteQueue queue(int queue);
 
     /** Interrupts the driver of such a device, so that it checks for completed requests. */

@@ -7,7 +7,7 @@ package dev.stardust.hypervisor.virtio;
  * to the driver with {@link #publish}. Several completions can be published atomically.
  */
 public interface DeviceQueue {
-    /** Descriptors that the driver chose to have, so at most as many requests wait. */
+    /** Returns the queue size that the driver chose, which limits the number of pending requests. */
     int size();
 
     /**

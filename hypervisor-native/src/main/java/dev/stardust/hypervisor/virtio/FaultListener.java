@@ -6,6 +6,6 @@ package dev.stardust.hypervisor.virtio;
  */
 @FunctionalInterface
 public interface FaultListener {
-    /** Called on a vCPU's or a queue worker's thread; returns soon and does not throw. */
+    /** Called on a vCPU or queue worker thread. Must return quickly and must not throw. */
     void onFault(String message);
 }

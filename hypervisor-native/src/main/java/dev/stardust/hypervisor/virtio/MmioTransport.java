@@ -22,10 +22,10 @@ import org.slf4j.LoggerFactory;
  * <p>A new transport is paused and serves nothing until {@link #resume()}.
  */
 public final class MmioTransport implements BusDevice, AutoCloseable {
-    /** Bytes of guest-physical address space that it takes. */
+    /** The size of the register area in guest-physical address space. */
     public static final int SIZE = 0x1000;
 
-    /** Offset of the register whose write of a queue's index is to signal {@link #notifyFd}, as 4 bytes. */
+    /** The notification register's offset. A 4-byte write of a queue's index to it must signal {@link #notifyFd}. */
     public static final int NOTIFY_OFFSET = QUEUE_NOTIFY;
 
     private static final Logger LOG = LoggerFactory.getLogger(MmioTransport.class);
@@ -122,7 +122,7 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
         return device.servedElsewhere();
     }
 
-    /** Other reasons to serve a queue. */
+    /** Returns the device's own descriptors that trigger serving a queue. */
     List<Wakeup> wakeups() {
         return wakeups;
     }
@@ -132,7 +132,7 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
         return device.deviceId();
     }
 
-    /** Whether it does nothing until its driver resets it. */
+    /** Returns whether the device is stopped until its driver resets it. */
     public boolean stopped() {
         return status.has(NEEDS_RESET);
     }
@@ -152,7 +152,7 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
         return queues.length;
     }
 
-    /** Signalled when the driver made requests of a queue available; belongs to the transport. */
+    /** Returns the eventfd that is signalled when the driver adds requests to a queue. The transport owns it. */
     public EventFd notifyFd(int queue) {
         return notifyFds[queue];
     }
@@ -178,7 +178,7 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
     }
 
     private int readRegister(int register) {
-        // The two that interrupt handlers read must not wait for a request that is being served.
+        // Interrupt handlers read these two registers, so they must not block on an in-flight request.
         if (register == INTERRUPT_STATUS) {
             return interruptStatus.get();
         }
@@ -327,7 +327,7 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
         }
     }
 
-    /** Serves what a queue's driver made available; called by the worker when the queue was notified. */
+    /** Serves a queue's pending requests. The worker calls this when the queue is notified. */
     void serve(int queue) {
         lock.lock();
         try {
@@ -362,7 +362,7 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
         }
     }
 
-    /** Waits for in-flight requests and serves no more until {@link #resume()}. Idempotent. */
+    /** Waits for in-flight requests and stops serving until {@link #resume()}. Idempotent. */
     public void pause() {
         lock.lock();
         try {

@@ -20,12 +20,12 @@ public final class QueueWorker implements AutoCloseable {
     private final EventFd wake = new EventFd();
     private final Thread thread;
 
-    /** By token; replaced as a whole, so that the thread reads it without a lock. */
+    /** Indexed by token. The array is copy-on-write, so that the thread can read it without a lock. */
     private volatile Entry[] entries = {};
 
     private volatile boolean running = true;
 
-    /** Starts the thread under that name. */
+    /** Starts the worker thread with the given name. */
     public QueueWorker(String name) {
         epoll.add(wake.fd(), WAKE);
         thread = new Thread(this::run, name);
@@ -88,7 +88,7 @@ public final class QueueWorker implements AutoCloseable {
         }
     }
 
-    /** Ends the thread once the request under way is served. Transports stay as they are. */
+    /** Stops the thread after the in-flight request. Does not close the transports. */
     @Override
     public void close() {
         running = false;

@@ -37,7 +37,7 @@ final class ServedQueue implements DeviceQueue {
         published = false;
     }
 
-    /** Whether the driver is to be interrupted for what this turn published. */
+    /** Returns whether the driver needs an interrupt for the completions of this batch. */
     boolean interrupts() {
         return published && queue.wantsInterrupt();
     }

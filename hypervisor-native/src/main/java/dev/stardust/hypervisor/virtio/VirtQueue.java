@@ -112,10 +112,10 @@ final class VirtQueue {
     }
 
     /**
-     * Takes the next request that the driver made available.
+     * Takes the next available request.
      *
-     * @return false if there is none; the driver notifies of the next one
-     * @throws VirtioFaultException if the driver's rings or descriptors break the rules
+     * @return false if there is none; the driver sends a notification for the next one
+     * @throws VirtioFaultException if the driver's rings or descriptors are invalid
      */
     boolean next(DescriptorChain chain) {
         int available = memory.getU16Acquire(driver + RING_INDEX_OFFSET);
@@ -196,7 +196,7 @@ final class VirtQueue {
         nextAvailable = (nextAvailable - count) & INDEX_MASK;
     }
 
-    /** Notes that a request is done; the driver sees it after {@link #publish}. */
+    /** Records a completed request. The driver sees it after {@link #publish}. */
     void addUsed(int head, long writtenBytes) {
         long slot = device + RING_OFFSET + (long) (nextUsed & (size - 1)) * USED_ENTRY_SIZE;
         memory.putU32(slot, head);
@@ -204,12 +204,12 @@ final class VirtQueue {
         nextUsed = (nextUsed + 1) & INDEX_MASK;
     }
 
-    /** Gives the requests that are done back to the driver. */
+    /** Makes the completed requests visible to the driver. */
     void publish() {
         memory.putU16Release(device + RING_INDEX_OFFSET, nextUsed);
     }
 
-    /** Whether the driver wants to be interrupted for what was used since it was asked last. */
+    /** Returns whether the driver wants an interrupt for the completions since the previous call. */
     boolean wantsInterrupt() {
         // Read the driver's interrupt preference after writing the used index. Otherwise both sides could wait for each
         // other.
@@ -235,7 +235,7 @@ final class VirtQueue {
         return device + RING_OFFSET + (long) size * USED_ENTRY_SIZE;
     }
 
-    /** Takes over what driver and device agreed on, {@link VirtioFeatures}. */
+    /** Applies the negotiated {@link VirtioFeatures}. */
     void useFeatures(long features) {
         indirectAllowed = (features & VirtioFeatures.RING_INDIRECT_DESC) != 0;
         eventIndexes = (features & VirtioFeatures.RING_EVENT_IDX) != 0;
@@ -258,7 +258,7 @@ final class VirtQueue {
         return ready;
     }
 
-    /** Takes a register of the queue's set-up; ignored while the queue is in use. */
+    /** Writes a queue setup register. Ignored while the queue is enabled. */
     void writeSetup(int register, int value) {
         if (ready) {
             return;
@@ -275,15 +275,15 @@ final class VirtQueue {
         }
     }
 
-    /** What {@link TransportState} stores. */
+    /** Returns this queue's part of the {@link TransportState}. */
     TransportState.Queue save() {
         return new TransportState.Queue(size, ready, descriptors, driver, device, nextAvailable, nextUsed);
     }
 
     /**
-     * Takes over what was saved.
+     * Restores a saved state.
      *
-     * @throws VirtioFaultException as {@link #enable}
+     * @throws VirtioFaultException in the same cases as {@link #enable}
      */
     void restore(TransportState.Queue saved) {
         size = saved.size();

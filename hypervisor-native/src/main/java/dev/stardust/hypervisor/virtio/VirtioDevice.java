@@ -9,7 +9,7 @@ import java.util.List;
  * except a {@link VirtioFaultException} from {@link #serve}.
  */
 public interface VirtioDevice extends AutoCloseable {
-    /** The device's number, section 5. */
+    /** Returns the virtio device id (section 5). */
     int deviceId();
 
     /** The device's own feature bits, section 5; those of the ring and the transport are added by the transport. */
@@ -20,7 +20,7 @@ public interface VirtioDevice extends AutoCloseable {
     /** Number of queues. */
     int queueCount();
 
-    /** Most descriptors a queue may have, a power of two, at most 32768. */
+    /** Returns a queue's maximum size in descriptors: a power of two, at most 32768. */
     int queueMaxSize(int queue);
 
     /**
@@ -55,18 +55,18 @@ public interface VirtioDevice extends AutoCloseable {
         return false;
     }
 
-    /** The driver is ready; it accepted these feature bits, all of which were offered. */
+    /** Called when the driver is ready, with the negotiated subset of the offered features. */
     void activate(long features);
 
     /** Resets the device to its power-on state. No request is in flight. */
     void reset();
 
     /**
-     * Serves a queue: its driver made requests available, a {@link Wakeup} is readable, or the device asked for it. Also
-     * called when there is nothing to do. Allocates nothing.
+     * Serves a queue after the driver added requests, a {@link Wakeup} became readable, or the device asked to be
+     * served. May also be called spuriously. Does not allocate.
      *
-     * @param requests the queue, only valid during the call
-     * @throws VirtioFaultException if a request cannot be answered at all
+     * @param requests the queue, valid only during the call
+     * @throws VirtioFaultException if a request cannot be completed, even with an error
      */
     void serve(int queue, DeviceQueue requests);
 
@@ -80,7 +80,7 @@ public interface VirtioDevice extends AutoCloseable {
         throw new IllegalArgumentException("this device has no settings that can be changed");
     }
 
-    /** The device's own state, at most 64 KiB; called while no request is under way. */
+    /** Returns the device's own state, at most 64 KiB. Called while no request is in flight. */
     byte[] save();
 
     /**

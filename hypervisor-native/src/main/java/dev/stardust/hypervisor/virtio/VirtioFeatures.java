@@ -6,7 +6,7 @@ final class VirtioFeatures {
     static final long RING_EVENT_IDX = 1L << 29;
     static final long VERSION_1 = 1L << 32;
 
-    /** What the transport offers for every device. */
+    /** The features that the transport offers for every device. */
     static final long OFFERED = RING_INDIRECT_DESC | RING_EVENT_IDX | VERSION_1;
 
     private VirtioFeatures() {}

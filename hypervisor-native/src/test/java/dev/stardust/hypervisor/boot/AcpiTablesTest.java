@@ -37,7 +37,7 @@ class AcpiTablesTest {
                 .toList();
     }
 
-    /** The tables that a guest finds when it starts at the RSDP, which are checked on the way. */
+    /** Returns the tables that a guest reaches from the RSDP, validating each. */
     private List<byte[]> find(long rsdp) {
         assertEquals(0xe0000, rsdp);
         byte[] root = bytes(rsdp, 36);
@@ -130,7 +130,7 @@ class AcpiTablesTest {
         expected.putInt(36, 0x10000).putInt(40, 0x10040).putShort(46, (short) 22);
         expected.putInt(56, 0x608).putInt(64, 0x60c).put(88, (byte) 4).put(89, (byte) 2);
         expected.putShort(109, (short) 0x24);
-        expected.putInt(112, 0x475); // as the other, but not hardware-reduced
+        expected.putInt(112, 0x475); // the same flags, except hardware-reduced
         expected.put(116, HexFormat.of().parseHex("010800010206000000000000")).put(128, (byte) 1);
         expected.put(131, (byte) 5).putLong(140, 0x10040);
         expected.put(148, HexFormat.of().parseHex("012000000806000000000000"));
@@ -161,7 +161,7 @@ class AcpiTablesTest {
         List<byte[]> tables = find(AcpiTables.write(memory, new AcpiPlatform(254, 254, slots(256), 21, false)));
         byte[] madt = tables.get(1);
         assertEquals(36 + 8 + 254 * 8 + 12 + 6, madt.length);
-        assertEquals((byte) 254, madt[36 + 8 + 254 * 8 + 2]); // the IOAPIC's id is none of 0 to 253
+        assertEquals((byte) 254, madt[36 + 8 + 254 * 8 + 2]); // the IOAPIC's id is outside 0 to 253
     }
 
     @Test

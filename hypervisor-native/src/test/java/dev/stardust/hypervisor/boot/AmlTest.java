@@ -42,7 +42,7 @@ class AmlTest {
         assertEquals("0c 41 d0 0c 0c", hex(Aml.eisaId("PNP0C0C")));
     }
 
-    /** The length counts its own bytes, of which there are as few as may be. */
+    /** The length includes its own bytes and uses the shortest encoding. */
     @Property(seed = "1")
     void lengthsAreDecodedAsTheyAreMeant(@ForAll @IntRange(max = 1 << 21) int size) {
         byte[] scope = Aml.scope("\\_SB", new byte[size]);

@@ -77,7 +77,7 @@ class BzImageTest {
         }
     }
 
-    /** Offset and width of a field, a bad value, and what the refusal must tell. */
+    /** Each row: a field's offset and width, an invalid value, and the expected error text. */
     @ParameterizedTest
     @CsvSource({
         "0x1fe, 2, 0x55aa, is not a Linux bzImage",
@@ -154,7 +154,7 @@ class BzImageTest {
             image[0x1f1 + offset + i] = (byte) (junk >>> (8 * i));
         }
         try {
-            // Memory throws another exception for what is not in it.
+            // An out-of-range access to guest memory would throw a different exception.
             LongMode entry = (LongMode) load(image, null);
             assertTrue(entry.rip() >= Elf64.LOAD_START + 0x200 && entry.rip() < MEMORY_BYTES);
         } catch (BootException e) {

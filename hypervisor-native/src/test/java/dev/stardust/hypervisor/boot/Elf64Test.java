@@ -101,7 +101,7 @@ class Elf64Test {
 
     @Property(tries = 2000, seed = "1")
     void fuzzedNotesStayInBoundsOrAreRefused(@ForAll @Size(max = 64) byte[] junk, @ForAll @IntRange(max = 3) int keep) {
-        // Small numbers in the places of sizes let some of them pass.
+        // Small values in the size fields let some inputs pass validation.
         for (int i = 0; i < junk.length; i++) {
             junk[i] = (byte) (i % 4 > keep ? 0 : i % 4 == 0 ? junk[i] & 0x1f : junk[i]);
         }
@@ -127,7 +127,7 @@ class Elf64Test {
         }
     }
 
-    /** Offset and width of a field, a bad value, and what the refusal must tell. */
+    /** Each row: a field's offset and width, an invalid value, and the expected error text. */
     @ParameterizedTest
     @CsvSource({
         "0, 4, 0x7f454c47, is not an ELF file",

@@ -27,7 +27,7 @@ class GrubConfigTest {
         return parse(Map.of(PATH, text));
     }
 
-    /** Laid out as the installer CDs of Debian are. */
+    /** Uses the layout of Debian's installer CDs. */
     @Test
     void installerIsRead() {
         List<Entry> entries = parse(
@@ -193,7 +193,7 @@ class GrubConfigTest {
         }
     }
 
-    /** Parts that text is made of. */
+    /** The tokens from which random configurations are built. */
     enum Word {
         SPACE(" "),
         LINE("\n"),

@@ -116,7 +116,7 @@ class IsoImageTest {
         assertArrayEquals(expected, copy.toByteArray());
     }
 
-    /** Offset in the image and width of a field, a bad value, and what the refusal must tell. */
+    /** Each row: a field's offset in the image and width, an invalid value, and the expected error text. */
     @ParameterizedTest
     @CsvSource({
         "0x8000, 1, 2, no primary volume descriptor",
@@ -191,7 +191,7 @@ class IsoImageTest {
                 .contains("more than 8 areas"));
     }
 
-    /** A real image with Rock Ridge, changed anywhere in its directories: it answers or refuses. */
+    /** Corrupts the directories of a real Rock Ridge image. Each lookup must succeed or be rejected. */
     @Test
     void hostileImagesGiveFilesInBoundsOrARefusal() throws Exception {
         byte[] good = Files.readAllBytes(Xorriso.make(dir.resolve("x.iso"), tree(), "-R"));

@@ -25,7 +25,7 @@ class IsolinuxConfigTest {
         return parse(Map.of(PATH, text));
     }
 
-    /** Laid out as the installer CDs of Debian are. */
+    /** Uses the layout of Debian's installer CDs. */
     @Test
     void installerWithIncludedMenusIsRead() {
         List<Entry> entries = parse(
@@ -160,7 +160,7 @@ class IsolinuxConfigTest {
         assertTrue(entries.stream().allMatch(entry -> entry.kernel().startsWith("/")));
     }
 
-    /** Lines that text is made of. */
+    /** The lines from which random configurations are built. */
     enum Line {
         LABEL("label x"),
         NAMELESS("label"),

@@ -62,7 +62,7 @@ class MultibootBootTest {
         return new BootModule(Files.writeString(dir.resolve(name), content), commandLine);
     }
 
-    /** Runs the guest until it asks for a reset; gives the lines it printed. */
+    /** Runs the guest until it requests a reset, and returns the lines that it printed. */
     private List<String> run(EntryState entry) {
         StringBuilder printed = new StringBuilder();
         try (KvmSystem kvm = KvmSystem.open();

@@ -81,7 +81,7 @@ class MultibootElfTest {
         return Long.parseUnsignedLong(hex.substring(2), 16);
     }
 
-    /** Offset and width of a field of a 32-bit file, a bad value, and what the refusal must tell. */
+    /** Each row: a field's offset and width in a 32-bit file, an invalid value, and the expected error text. */
     @ParameterizedTest
     @CsvSource({
         "0, 4, 0, is not an ELF file",

@@ -64,7 +64,7 @@ class TestGuestBootTest {
             assertEquals(VcpuExit.Kind.IO, exit.kind(), () -> exit.describe() + " after: " + output);
             assertTrue(exit.ioPort() != RESET, () -> "the guest ended after: " + output);
             if (!exit.ioIsWrite()) {
-                exit.ioAnswer(0, -1); // as where nothing is
+                exit.ioAnswer(0, -1); // as for an unassigned port
             } else if (exit.ioPort() == COM1) {
                 output.append((char) exit.ioValue(0));
             }

@@ -55,7 +55,7 @@ final class TestIso {
         return this;
     }
 
-    /** All bytes, to be changed. */
+    /** Returns the image's bytes, for modification. */
     ByteBuffer bytes() {
         return bytes;
     }

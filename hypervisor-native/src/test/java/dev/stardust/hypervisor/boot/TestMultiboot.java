@@ -52,14 +52,14 @@ final class TestMultiboot {
         return out.array();
     }
 
-    /** Gives a kernel with these bytes to a function. */
+    /** Applies a function to a kernel file with this content. */
     static <T> T with(byte[] bytes, Function<BootFile, T> use) {
         try (BootFile file = TestFiles.open(bytes)) {
             return use.apply(file);
         }
     }
 
-    /** RAM of 16 MiB whose first has a hole. */
+    /** Returns 16 MiB of RAM with a hole in the first MiB. */
     static FreeRam ram() {
         FreeRam ram = new FreeRam();
         ram.add(0, 0x9fc00);

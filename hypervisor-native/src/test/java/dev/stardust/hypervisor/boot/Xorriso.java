@@ -11,7 +11,7 @@ import java.util.concurrent.TimeUnit;
 public final class Xorriso {
     private Xorriso() {}
 
-    /** An image of a folder, with more of mkisofs's options. */
+    /** Builds an image of a directory, with additional mkisofs options. */
     public static Path make(Path iso, Path tree, String... options) throws IOException, InterruptedException {
         List<String> command = new ArrayList<>(List.of("xorriso", "-as", "mkisofs", "-quiet", "-o", iso.toString()));
         command.addAll(List.of(options));
@@ -36,7 +36,7 @@ public final class Xorriso {
         }
     }
 
-    /** Writes a file of a tree with the folders that it is in. */
+    /** Writes a file in a tree, creating its parent directories. */
     public static void put(Path tree, String path, byte[] bytes) throws IOException {
         Path file = tree.resolve(path);
         Files.createDirectories(file.getParent());

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What consoles of all systems do alike. */
+/** Tests the behaviour that the console servers of all operating systems share. */
 @Timeout(60)
 class ConsoleContractTest {
     @ParameterizedTest

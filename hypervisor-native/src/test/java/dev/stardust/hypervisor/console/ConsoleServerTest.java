@@ -82,7 +82,7 @@ class ConsoleServerTest {
         assertFalse(Files.exists(socket));
     }
 
-    /** Attaches, and is attached when it returns. */
+    /** Connects a client and waits until the server has accepted it. */
     private SocketChannel attach() throws IOException, InterruptedException {
         int before = server.clients();
         SocketChannel client = SocketChannel.open(UnixDomainSocketAddress.of(socket));
@@ -115,7 +115,7 @@ class ConsoleServerTest {
         }
     }
 
-    /** Fetches what was typed as a guest does, told each time that there is some. */
+    /** Reads the input as a guest does, waiting for a notification each time. */
     private String fetch(int length) throws InterruptedException {
         byte[] bytes = new byte[length];
         int done = 0;
@@ -225,7 +225,7 @@ class ConsoleServerTest {
         }
     }
 
-    /** Reads until what was read last is an exclamation mark. */
+    /** Reads until the data ends with an exclamation mark. */
     private static byte[] readToMark(SocketChannel client) {
         ByteArrayOutputStream seen = new ByteArrayOutputStream();
         ByteBuffer buffer = ByteBuffer.allocate(1 << 16);

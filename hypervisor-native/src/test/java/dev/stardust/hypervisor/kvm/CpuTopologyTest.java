@@ -42,7 +42,7 @@ class CpuTopologyTest {
         Cpuid third = INTEL.forVcpu(2, 6);
         assertEquals(0x0206_0800, third.leaf(1, 0).ebx());
         assertEquals(HTT, third.leaf(1, 0).edx() & HTT);
-        assertEquals(0x1400_0121, third.leaf(4, 0).eax()); // 6 cores, this cache is one's own
+        assertEquals(0x1400_0121, third.leaf(4, 0).eax()); // 6 cores, private cache
         assertEquals(0x1400_0143, third.leaf(4, 2).eax());
         assertEquals(0x1401_4163, third.leaf(4, 3).eax()); // shared by 6
         assertEquals(0, third.leaf(4, 4).eax());

@@ -15,11 +15,11 @@ import org.junit.jupiter.api.Test;
 
 class MsrRestoreTest {
     /**
-     * A vCPU.
+     * A fake vCPU.
      *
-     * @param known the MSRs that its kernel knows
-     * @param fixed those that it does not let anybody change
-     * @param set what was set, in that order
+     * @param known the MSRs that its kernel supports
+     * @param fixed the read-only MSRs
+     * @param set the MSRs written, in order
      */
     private record Vcpu(Map<Integer, Long> known, Set<Integer> fixed, Map<Integer, Long> set)
             implements MsrRestore.Access {
@@ -74,7 +74,8 @@ class MsrRestoreTest {
     @Test
     void skipsRejectedMsrsThatGuestDoesNotNeed() {
         Vcpu vcpu = new Vcpu(Map.of(0x174, 0L, 0x1a0, 5L, 0x345, 1L, 0x175, 0L), 0x1a0, 0x345);
-        // Unknown but never used; unchangeable but the same; a word on the CPU's counters.
+        // Tolerated: an unknown but unused MSR, a read-only MSR with the same value, and the performance counter
+        // capabilities.
         MsrRestore.put(saved(0x174, 1, 0xda0, 0, 0x1a0, 5, 0x345, 0x20c5, 0x175, 2), vcpu);
         assertEquals(Map.of(0x174, 1L, 0x175, 2L), vcpu.set);
     }

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 class DeadManTimerTest {
     private static final int BY_SIGKILL = 128 + 9;
 
-    /** Sets its timer; then clears it and ends after that time, or stops itself. */
+    /** Arms the timer. Then either disarms it and exits after the deadline, or stops its own process. */
     public static void main(String[] how) throws IOException, InterruptedException {
         DeadManTimer timer = new DeadManTimer();
         timer.set(DeadManTimer.nowNs() + TimeUnit.SECONDS.toNanos(1));

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What sockets and processes of all systems do alike. */
+/** Tests the socket and process behaviour that all operating systems share. */
 @Timeout(60)
 class SystemContractTest {
     @TempDir

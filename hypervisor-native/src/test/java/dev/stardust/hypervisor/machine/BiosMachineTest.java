@@ -66,7 +66,7 @@ class BiosMachineTest {
         return Files.readString(dir.resolve("serial.log"), StandardCharsets.ISO_8859_1);
     }
 
-    /** On a host whose KVM emulates all that is no user code, SeaBIOS takes seconds. */
+    /** SeaBIOS takes seconds on a host whose KVM emulates all code outside user mode. */
     private void awaitReset() throws Exception {
         MachineStatus end = ends.poll(120, TimeUnit.SECONDS);
         assertTrue(end != null, () -> "no end: " + machine.statusNow());
@@ -107,7 +107,7 @@ class BiosMachineTest {
         assertTrue(serial().contains("who is there? two"), this::serialIfAny);
     }
 
-    /** A drive whose CD starts a guest. */
+    /** Returns a drive whose CD boots the given guest. */
     private List<DevicePart> driveWith(String guest) throws Exception {
         Path tree = Files.createDirectory(dir.resolve("tree"));
         Xorriso.put(tree, "boot.img", Files.readAllBytes(TestGuests.buildBytes(guest, dir)));

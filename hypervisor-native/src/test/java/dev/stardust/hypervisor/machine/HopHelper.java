@@ -65,7 +65,7 @@ final class HopHelper {
         return run();
     }
 
-    /** A file {@code disk.img} in the folder is the machine's disk. */
+    /** Uses {@code disk.img} as the machine's disk if the directory has one. */
     private KvmMachine create(Path kernel, String commandLine, Path base) throws IOException {
         Path image = folder.resolve("disk.img");
         List<BlockBackend> disks = Files.exists(image) ? List.of(new FileDisk(image)) : List.of();

@@ -34,7 +34,7 @@ final class HopProcess implements AutoCloseable {
         answers = new BufferedReader(new InputStreamReader(process.getInputStream(), StandardCharsets.UTF_8));
     }
 
-    /** Gives an order and returns the words of its answer after {@code ok}. */
+    /** Sends a command and returns the fields of its reply after {@code ok}. */
     String[] order(String line) throws Exception {
         orders.println(line);
         String answer = CompletableFuture.supplyAsync(this::readLine).get(240, TimeUnit.SECONDS);
@@ -54,7 +54,7 @@ final class HopProcess implements AutoCloseable {
 
     @Override
     public void close() {
-        orders.close(); // it ends at the end of its input
+        orders.close(); // the helper exits at the end of its input
         process.onExit().completeOnTimeout(null, 10, TimeUnit.SECONDS).join();
         process.destroyForcibly();
     }

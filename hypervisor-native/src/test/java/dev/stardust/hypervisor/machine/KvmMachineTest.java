@@ -112,7 +112,7 @@ class KvmMachineTest {
         nextPhase();
         MachineStatus end = nextPhase();
         assertEquals(Phase.FAILED, end.phase());
-        // On CPUs of AMD KVM has reset the vCPU before it tells.
+        // On AMD CPUs, KVM resets the vCPU before it reports the exit.
         assertTrue(end.reason().matches("KVM_EXIT_SHUTDOWN .*triple fault.* at rip 0x(100001|fff0)"), end.reason());
     }
 
@@ -217,7 +217,7 @@ class KvmMachineTest {
         await("counting", () -> counter(machine, 0) > before + 1000);
         machine.memory().putU8(0x50_0123, 1); // as a device does
         machine.collectDirty(dirty);
-        // Where an AMD CPU walks the guest's page tables, nested paging counts that as writes.
+        // On AMD CPUs, nested paging counts walks of the guest's page tables as writes.
         int afterPageTables = 0x10;
         assertEquals(0x200, dirty.nextSet(afterPageTables));
         assertEquals(0x500, dirty.nextSet(0x201));

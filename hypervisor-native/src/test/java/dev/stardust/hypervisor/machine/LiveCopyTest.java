@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("kvm")
 class LiveCopyTest {
-    /** So that what the guest writes is in RAM above 4 GiB. */
+    /** Large enough that the guest writes to RAM above 4 GiB. */
     private static final int MEMORY_MIB = 5 << 10;
 
     private static final int HOPS = 8;
@@ -89,7 +89,7 @@ class LiveCopyTest {
         dirty.clear();
     }
 
-    /** Those that are complete: a machine may be stopped in the middle of a line. */
+    /** Returns only complete lines, because a machine may be stopped in the middle of one. */
     private List<String> heartbeats() throws IOException {
         return Files.readString(dir.resolve("serial.log"))
                 .lines()

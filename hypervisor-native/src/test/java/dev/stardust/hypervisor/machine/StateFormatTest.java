@@ -96,7 +96,7 @@ class StateFormatTest {
         refusal(Arrays.copyOf(bytes, length % bytes.length));
     }
 
-    /** Past the checksum, which an attacker can compute, the parser itself must hold. */
+    /** An attacker can compute the checksum, so the parser must be safe without it. */
     @Property(seed = "1")
     void anythingUnderAGoodChecksumIsReadOrRefusedInWords(
             @ForAll @Size(max = 64) byte[] junk, @ForAll @IntRange(max = 5) int sections) {

@@ -10,12 +10,12 @@ import java.util.concurrent.TimeUnit;
 
 /** Assembles small test guests on demand. */
 final class TestGuests {
-    /** Where the guests count. */
+    /** The address of the guests' counter. */
     static final long COUNTER = 0x20_0000;
 
     private TestGuests() {}
 
-    /** The test guest that the build made. */
+    /** Returns the test guest from the build. */
     static Path testGuest(Path dir) throws IOException {
         Path elf = dir.resolve("test-guest.elf");
         try (InputStream in = TestGuests.class.getResourceAsStream("/dev/stardust/hypervisor/guest/test-guest.elf")) {

@@ -186,7 +186,7 @@ class DiscardTest {
         }
     }
 
-    /** A guest may choose what costs the host most. */
+    /** A guest can choose the discard pattern that is most expensive for the host. */
     @Test
     void mappingsOfABaseStayBounded() throws IOException {
         try (GuestMemory memory = open(true)) {
@@ -216,13 +216,15 @@ class DiscardTest {
                 given += memory.discard(i * stride, stride - PAGE) > 0 ? 1 : 0;
             }
             assertEquals(BaseBacking.MAX_ISOLATED_RANGES, given);
-            // Two for each, since the first is at the start of RAM.
+            // Two mappings per range, because the first range is at the start of RAM.
             assertEquals(
                     2 * BaseBacking.MAX_ISOLATED_RANGES, MemoryUse.of(memory).mappings());
         }
     }
 
-    /** What a migration does: pages touched so far, then in rounds those written since, the last with all at rest. */
+    /**
+     * Copies as a migration does: all touched pages, then rounds of dirty pages, the last without concurrent writes.
+     */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void iterativeCopyMatchesGuestMemory(boolean fromBase) throws Exception {

@@ -10,7 +10,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class MemoryLayoutTest {
     private static final long MIB = 1 << 20;
 
-    /** Stored states and machines of other versions count on it up to 3 GiB. */
+    /** Saved states and machines of other versions depend on this layout up to 3 GiB. */
     @ParameterizedTest
     @CsvSource({"1, 1, 0", "3072, 3072, 0", "3073, 3072, 1", "4194304, 3072, 4191232"})
     void ramIsContiguousUpToThreeGib(long mib, long low, long high) {

@@ -18,7 +18,7 @@ public record MemoryUse(int mappings, long residentBytes, long anonymousBytes) {
     private static final Pattern HEADER = Pattern.compile("([0-9a-f]+)-([0-9a-f]+) .*");
     private static final Pattern FIGURE = Pattern.compile("(Rss|Anonymous): +(\\d+) kB");
 
-    /** Of a guest's RAM. */
+    /** Returns the figures for a guest's RAM. */
     public static MemoryUse of(GuestMemory memory) throws IOException {
         long start = memory.address();
         long end = start + memory.sizeBytes();

@@ -46,7 +46,7 @@ class HandshakeTest {
         return replies.get(replies.size() - 1).type();
     }
 
-    /** Byte by byte, from the protocol's document. */
+    /** The expected bytes come from the protocol specification. */
     @Test
     void theOldestOptionIsAnsweredAsInTheBook() throws IOException {
         for (int flags : new int[] {NbdClient.NEWSTYLE, Nbd.FLAG_FIXED_NEWSTYLE, 0}) {

@@ -44,13 +44,13 @@ final class MemoryDisk implements BlockBackend {
         return transfers.get();
     }
 
-    /** Whatever touches bytes from there on fails so. */
+    /** Makes every access to bytes from offset {@code from} fail with this exception. */
     void failWith(IOException newFailure, long from) {
         failFrom = from;
         failure = newFailure;
     }
 
-    /** Flushes wait from now on until the second latch is counted down; the first tells that one has begun. */
+    /** Blocks flushes until {@code mayEnd} is counted down. {@code begun} signals that a flush has started. */
     void holdFlushes(CountDownLatch begun, CountDownLatch mayEnd) {
         flushMayEnd = mayEnd;
         flushing = begun;

@@ -45,14 +45,14 @@ final class NbdClient implements AutoCloseable {
         }
     }
 
-    /** A client that has gone as far as to requests. */
+    /** Returns a client that has completed the handshake. */
     static NbdClient ready(Path socket, String export) throws IOException {
         NbdClient client = new NbdClient(socket).flags(NEWSTYLE);
         client.go(export);
         return client;
     }
 
-    /** As the other, with structured replies and {@code base:allocation}. */
+    /** Like {@link #ready}, with structured replies and {@code base:allocation}. */
     static NbdClient structured(Path socket, String export) throws IOException {
         NbdClient client = new NbdClient(socket).flags(NEWSTYLE);
         client.option(Nbd.OPT_STRUCTURED_REPLY);
@@ -70,7 +70,7 @@ final class NbdClient implements AutoCloseable {
     void send(byte... bytes) throws IOException {
         ByteBuffer left = ByteBuffer.wrap(bytes);
         while (left.hasRemaining()) {
-            channel.write(left); // A stream over it would wait for whoever reads.
+            channel.write(left); // A stream on the channel would block while another thread reads.
         }
     }
 
@@ -149,7 +149,7 @@ final class NbdClient implements AutoCloseable {
         }
     }
 
-    /** Sends a request; gives its cookie. */
+    /** Sends a request and returns its cookie. */
     long send(int type, int commandFlags, long offset, long length, byte... data) throws IOException {
         long cookie = nextCookie++;
         send(ByteBuffer.allocate(Request.SIZE + data.length)
@@ -164,7 +164,7 @@ final class NbdClient implements AutoCloseable {
         return cookie;
     }
 
-    /** The next answer, to a request that reads so much, or the payload of {@code base:allocation}. */
+    /** Reads the next reply, with {@code readBytes} of data or the payload of {@code base:allocation}. */
     Answer answer(int readBytes) throws IOException {
         int magic = in.readInt();
         if (magic == Nbd.SIMPLE_REPLY_MAGIC) {
@@ -202,7 +202,7 @@ final class NbdClient implements AutoCloseable {
         }
     }
 
-    /** The cookie of a simple reply without data that has come already. */
+    /** Returns the cookie of a simple reply without data that has already arrived. */
     long answerThatIsThere() throws IOException {
         ByteBuffer reply = ByteBuffer.allocate(Reply.SIMPLE_BYTES);
         channel.configureBlocking(false);
@@ -231,7 +231,7 @@ final class NbdClient implements AutoCloseable {
         return answer.data();
     }
 
-    /** A request without data to read; gives the error. */
+    /** Sends a request whose reply has no data, and returns its error code. */
     int call(int type, int commandFlags, long offset, long length, byte... data) throws IOException {
         long cookie = send(type, commandFlags, offset, length, data);
         Answer answer = answer(0);
@@ -249,7 +249,7 @@ final class NbdClient implements AutoCloseable {
         return call(Nbd.CMD_FLUSH, 0, 0, 0);
     }
 
-    /** Waits until the server has hung up; whether it sent nothing before. */
+    /** Returns whether the server disconnects without sending more data. */
     boolean isHungUp() {
         try {
             return in.read() < 0;

@@ -68,14 +68,14 @@ class NbdFuzzTest {
         nobodyIsHarmed(random);
     }
 
-    /** Until the server has hung up, which it does when it is done with all of it. */
+    /** Sends the bytes and reads until the server has processed them and disconnected. */
     private static void sendAndHearOut(NbdClient client, byte[] bytes) {
         CompletableFuture<Void> sent = CompletableFuture.runAsync(() -> {
             try {
                 client.send(bytes);
                 client.endWriting();
             } catch (IOException e) {
-                // It has hung up before it has read all, as it may.
+                // The server may disconnect before it has read everything.
             }
         });
         try {

@@ -113,7 +113,7 @@ class RateLimiterTest {
                 e.getMessage());
     }
 
-    /** Never more than burst and rate allow, but for the last request; and waiting as told is always enough. */
+    /** Usage never exceeds burst plus rate, except for the last request, and the returned wait time always suffices. */
     @Property(tries = 500, seed = "1")
     void ratesHoldWhateverIsAskedFor(
             @ForAll long seed,
@@ -128,7 +128,7 @@ class RateLimiterTest {
         double taken = 0;
         int largest = 1 + random.nextInt(1 << 22);
         for (int i = 0; i < 200; i++) {
-            int bytes = 1 + random.nextInt(largest); // what moves nothing never waits, whatever is owed
+            int bytes = 1 + random.nextInt(largest); // an empty request never waits, even if the bucket is in debt
             long waitNs = limiter.take(bytes);
             if (waitNs > 0) {
                 nowNs += waitNs;

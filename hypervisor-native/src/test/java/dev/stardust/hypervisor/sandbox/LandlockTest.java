@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
-/** What a thread can still do on its own kernel; the same calls work on the test's thread, which stays free. */
+/** Tests Landlock restrictions on the host's kernel. The same calls succeed on the test's unrestricted thread. */
 @ResourceLock("Landlock")
 class LandlockTest {
     private static final int SYS_LINK = 86;
@@ -54,7 +54,7 @@ class LandlockTest {
         }
     }
 
-    /** What the JVM and the test's classes take, the three folders, and no program. */
+    /** Allows the files that the JVM and the test classes need, and the three directories, but no programs. */
     private Landlock files() {
         Landlock files = new Landlock()
                 .read(Path.of(System.getProperty("java.home")))
@@ -118,7 +118,7 @@ class LandlockTest {
                         mknod(writable.resolve("fifo"))));
         assertEquals(Errno.EACCES, errors.get(0));
         for (int error : errors.subList(1, 4)) {
-            // Which of the two is the kernel's choice: the folders' rights differ, and one of them has none.
+            // The kernel may return either error: the directories' rights differ, and one directory has none.
             assertTrue(error == EXDEV || error == Errno.EACCES, errors::toString);
         }
         assertEquals(Errno.EACCES, errors.get(4));

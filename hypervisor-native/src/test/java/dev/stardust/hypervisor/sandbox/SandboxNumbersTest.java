@@ -27,7 +27,7 @@ class SandboxNumbersTest {
             "linux/capability.h",
             "sys/syscall.h");
 
-    /** What a header of a kernel older than 6.12 may lack; the tests of what Landlock refuses are for these too. */
+    /** Constants that headers before Linux 6.12 may lack. The Landlock behaviour tests cover them too. */
     private static final List<String> NEWER = List.of("TRUNCATE", "IOCTL_DEV", "_NET_", "_SCOPE_");
 
     /** Defined by headers that know Landlock's rules for the network (Linux 6.7). */
@@ -74,7 +74,7 @@ class SandboxNumbersTest {
 
     private static String macroOf(String name) {
         if (name.equals("LANDLOCK_RULE_NET_PORT")) {
-            return NETWORK; // itself of an enum, which the preprocessor does not see
+            return NETWORK; // an enum constant, which the preprocessor cannot see
         }
         return NEWER.stream().anyMatch(name::contains) ? name : "";
     }

@@ -105,7 +105,7 @@ class SeccompTest {
         return data.putLong(SeccompData.ARGS, first).putLong(SeccompData.ARGS + 8, second);
     }
 
-    /** Runs what goes to the kernel. */
+    /** Interprets the encoded program, as the kernel would receive it. */
     private static long run(BpfProgram program, ByteBuffer data) {
         ByteBuffer code = program.encode();
         int register = 0;

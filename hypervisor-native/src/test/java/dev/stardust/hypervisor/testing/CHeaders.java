@@ -18,9 +18,9 @@ public final class CHeaders {
     private CHeaders() {}
 
     /**
-     * An integer that C computes.
+     * An integer expression in C.
      *
-     * @param macro what must be defined for it, or empty: older headers may lack it
+     * @param macro a macro that the expression needs and older headers may lack, or empty
      */
     public record Expression(String text, String macro) {
         private String statement() {
@@ -30,9 +30,9 @@ public final class CHeaders {
     }
 
     /**
-     * The values of those that these headers know, by their texts.
+     * Returns the values of the expressions that these headers support, by expression text.
      *
-     * @param dir where source and program may be put
+     * @param dir the directory for the source file and the program
      * @param headers for example {@code linux/kvm.h}
      */
     public static Map<String, Long> evaluate(Path dir, List<String> headers, Collection<Expression> expressions)

@@ -21,9 +21,9 @@ final class HostileCage implements AutoCloseable {
     private final TestGuest guest;
 
     /**
-     * Makes one.
+     * Creates the guest.
      *
-     * @param base what RAM starts as, or null for zeros
+     * @param base the initial RAM content, or null for zeros
      */
     HostileCage(HostileSubject.Factory factory, Path base) throws Exception {
         memory = open(base);
@@ -65,7 +65,7 @@ final class HostileCage implements AutoCloseable {
         }
     }
 
-    /** A number of the kind that breaks checks. */
+    /** Returns a random number that is likely to break bounds checks. */
     static long number(Random random) {
         return switch (random.nextInt(8)) {
             case 0 -> random.nextInt(16);
@@ -79,7 +79,7 @@ final class HostileCage implements AutoCloseable {
         };
     }
 
-    /** Fills RAM with something, as a base. */
+    /** Returns RAM content for use as a base. */
     static byte[] someContent() {
         byte[] content = new byte[RAM_BYTES];
         Arrays.fill(content, (byte) 0x5b);

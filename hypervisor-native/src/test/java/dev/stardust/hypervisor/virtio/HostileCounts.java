@@ -24,7 +24,7 @@ final class HostileCounts {
         answers += count;
     }
 
-    /** A good request was served after a reset. */
+    /** Counts a valid request that was served after a reset. */
     void service() {
         services++;
     }
@@ -33,7 +33,7 @@ final class HostileCounts {
         worstTurnNs = Math.max(worstTurnNs, ns);
     }
 
-    /** Counted by kind: its text without the numbers. */
+    /** Counts a fault by kind, which is its message without the numbers. */
     void fault(String message) {
         String kind = message.replaceAll("^.*?: queue \\d+: ", "")
                 .replaceAll("0x[0-9a-f]+", "#")
@@ -54,7 +54,7 @@ final class HostileCounts {
         return chains;
     }
 
-    /** Requests that the device used. */
+    /** Returns the number of requests that the device completed. */
     long answers() {
         return answers;
     }

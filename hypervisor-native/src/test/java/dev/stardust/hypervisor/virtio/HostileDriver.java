@@ -36,7 +36,7 @@ final class HostileDriver {
     private TestGuest guest;
     private GuestMemory memory;
 
-    /** Whether this round does little that stops a device, so that it gets to states that take many good requests. */
+    /** Whether this round rarely causes faults, so that the device reaches states that need many valid requests. */
     private boolean mild;
 
     HostileDriver(HostileSubject.Factory factory, long seed) {
@@ -46,9 +46,9 @@ final class HostileDriver {
     }
 
     /**
-     * Goes on until there were that many register accesses and chains together.
+     * Runs until register accesses and chains add up to {@code steps}.
      *
-     * @throws AssertionError that names the seed, if the device did what it must not
+     * @throws AssertionError if the device misbehaves; the message contains the seed
      */
     HostileCounts run(long steps) throws Exception {
         Path base = Files.createTempFile("stardust-hostile-", ".mem");
@@ -112,7 +112,7 @@ final class HostileDriver {
         counts.service();
     }
 
-    /** As drivers do it, but whatever the device says. */
+    /** Initializes the device as a driver does, but ignores its responses. */
     private void bringUp(long features) {
         emptyRings();
         guest.negotiate(features);
@@ -205,11 +205,11 @@ final class HostileDriver {
             serve(queue);
         }
         int used = (guest.usedIndex(queue) - before) & 0xffff;
-        // More is what somebody wrote into the ring.
+        // A larger count means that the ring was overwritten.
         counts.answered(used <= TestGuest.QUEUE_SIZE ? used : 0);
     }
 
-    /** True once in so many times, in mild rounds less often. */
+    /** Returns true once in {@code onceIn} calls on average, and less often in mild rounds. */
     private boolean rudely(int onceIn) {
         return random.nextInt(mild ? 32 * onceIn : onceIn) == 0;
     }
@@ -226,7 +226,7 @@ final class HostileDriver {
         }
     }
 
-    /** Puts something else into a field of one of the descriptors, or into the requests' first bytes. */
+    /** Corrupts a descriptor field or the first bytes of the requests. */
     private void spoil(long table) {
         long descriptor = table + 16L * random.nextInt(TestGuest.QUEUE_SIZE);
         switch (random.nextInt(7)) {
@@ -240,7 +240,7 @@ final class HostileDriver {
         }
     }
 
-    /** Where a buffer of that length ends within 8 bytes of RAM's end, before or behind it. */
+    /** Returns an address at which a buffer of this length ends within 8 bytes of the end of RAM, on either side. */
     private long aboutTheEnd(long length) {
         return HostileCage.RAM_BYTES - length + random.nextInt(17) - 8;
     }

@@ -26,7 +26,7 @@ class HostileDriverTest {
                             + counts.faults() + " faults of "
                             + counts.faultKinds().size() + " kinds, worst turn "
                             + counts.worstTurnMs() + " ms");
-                    // A driver that the device always or never stops at would prove nothing.
+                    // The run proves nothing if the driver always or never stops the device.
                     assertTrue(counts.answers() > STEPS / 10, counts.answers() + " answers");
                     assertTrue(counts.faults() > STEPS / 100, counts.faults() + " faults");
                 })));

@@ -35,7 +35,7 @@ final class HostileScribbler implements AutoCloseable {
         thread.start();
     }
 
-    /** Scribbles there from now on; nowhere, with null, as soon as this returns. */
+    /** Sets the memory to modify. With null, all writes have stopped when this returns. */
     synchronized void aim(GuestMemory memory) {
         target = memory;
         notifyAll();
@@ -77,7 +77,7 @@ final class HostileScribbler implements AutoCloseable {
         }
     }
 
-    /** The thread ends soon; it scribbles nowhere any more. */
+    /** Stops all writes. The thread exits shortly afterwards. */
     @Override
     public void close() {
         running = false;

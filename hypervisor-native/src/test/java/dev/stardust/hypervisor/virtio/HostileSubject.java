@@ -9,7 +9,7 @@ import java.util.Random;
  * device should have rejected, it throws an {@link AssertionError}, which stops the run.
  */
 public interface HostileSubject extends AutoCloseable {
-    /** Makes a subject for a machine with that RAM. */
+    /** Creates a subject for a machine with the given RAM. */
     @FunctionalInterface
     interface Factory {
         HostileSubject open(GuestMemory memory) throws Exception;
@@ -22,20 +22,20 @@ public interface HostileSubject extends AutoCloseable {
         }
     }
 
-    /** The device, always the same; its transport closes it. */
+    /** Returns the same device each time. Its transport closes it. */
     VirtioDevice device();
 
-    /** Adds the buffers of a request as a driver may make it for a queue, with any values; at most 8 buffers. */
+    /** Adds the buffers of a plausible request for a queue, with random values; at most 8 buffers. */
     void putRequest(int queue, TestChain chain, Random random);
 
     /** Does something that the host may do at any time, such as asking the device for a change. */
     default void disturb(Random random) {}
 
     /**
-     * Makes sure that the device serves a good request. It was reset and set up with all its features; RAM from guest
-     * address 0x5000 on is free to use, the rings are empty.
+     * Checks that the device serves a valid request. It has been reset and set up with all its features. The rings are
+     * empty, and RAM from guest address 0x5000 is free to use.
      *
-     * @throws AssertionError if it does not
+     * @throws AssertionError if the request is not served
      */
     void expectService(TestGuest guest, GuestMemory memory) throws Exception;
 

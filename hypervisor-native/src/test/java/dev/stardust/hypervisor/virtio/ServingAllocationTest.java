@@ -68,7 +68,7 @@ class ServingAllocationTest {
             request.run();
         }
         long allocated = threads.getCurrentThreadAllocatedBytes() - before;
-        // What is left is the measuring itself and a rare class that is loaded late.
+        // The tolerance covers the measurement itself and late class loading.
         assertTrue(allocated < REQUESTS, allocated + " bytes for " + REQUESTS + " requests");
     }
 

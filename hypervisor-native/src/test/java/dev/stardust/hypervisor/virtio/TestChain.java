@@ -4,7 +4,7 @@ import dev.stardust.hypervisor.memory.GuestMemory;
 
 /** Writes a descriptor chain and its buffer contents into a test guest's RAM. */
 public final class TestChain {
-    /** Most descriptors. */
+    /** The maximum number of descriptors. */
     public static final int MAX_LENGTH = TestGuest.QUEUE_SIZE;
 
     private static final int FLAGS_OFFSET = 12;
@@ -17,11 +17,11 @@ public final class TestChain {
     private int length;
 
     /**
-     * An empty one, which no device may see yet.
+     * Creates an empty chain, which must not be submitted yet.
      *
-     * @param table guest address of the descriptor table; the chain begins at its first
-     * @param data guest address where buffers are put, one after the other
-     * @param dataEnd they must not reach further
+     * @param table guest address of the descriptor table; the chain starts at its first entry
+     * @param data guest address at which the buffers are placed consecutively
+     * @param dataEnd the end of the buffer area
      */
     public TestChain(GuestMemory memory, long table, long data, long dataEnd) {
         this.memory = memory;

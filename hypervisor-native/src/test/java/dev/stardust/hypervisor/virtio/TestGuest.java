@@ -19,7 +19,7 @@ public final class TestGuest implements AutoCloseable {
     public static final long AVAILABLE = 0x2000;
     public static final long USED = 0x3000;
 
-    /** Between the areas of one queue and those of the next; there is room for 16. */
+    /** The distance between the areas of consecutive queues. There is space for 16 queues. */
     private static final long QUEUE_STRIDE = 0x100;
 
     private static final long DEADLINE_NS = 30_000_000_000L;
@@ -122,7 +122,7 @@ public final class TestGuest implements AutoCloseable {
         return start(plainFeatures());
     }
 
-    /** What is offered without event indexes: each turn interrupts, whatever this driver has seen. */
+    /** Returns the offered features without event indexes, so that every batch raises an interrupt. */
     public long plainFeatures() {
         return offeredFeatures() & ~VirtioFeatures.RING_EVENT_IDX;
     }
@@ -152,7 +152,7 @@ public final class TestGuest implements AutoCloseable {
         memory.putU16(at + 14, next);
     }
 
-    /** Makes a chain available without telling the device. */
+    /** Makes a chain available without notifying the device. */
     public void offer(int head) {
         offer(0, head);
     }
@@ -164,7 +164,7 @@ public final class TestGuest implements AutoCloseable {
         memory.putU16Release(available + 2, index + 1);
     }
 
-    /** Makes a chain available and lets this thread be the worker. */
+    /** Makes a chain available and serves the queue on this thread. */
     public void submit(int head) {
         submit(0, head);
     }
@@ -175,12 +175,12 @@ public final class TestGuest implements AutoCloseable {
         serve(queue);
     }
 
-    /** Tells the device that there is something in a queue. */
+    /** Notifies the device of new requests in a queue. */
     public void notifyDevice(int queue) {
         writeRegister(MmioRegisters.QUEUE_NOTIFY, queue);
     }
 
-    /** Lets this thread be the worker once. */
+    /** Serves the queue once on this thread. */
     public void serve(int queue) {
         transport.serve(queue);
     }
@@ -205,7 +205,7 @@ public final class TestGuest implements AutoCloseable {
         return memory.getU32(used(queue) + 8 + 8L * (position % QUEUE_SIZE));
     }
 
-    /** Waits until a worker's thread has used that many. */
+    /** Waits until a worker thread has completed {@code count} requests. */
     public void awaitUsed(int count) throws InterruptedException {
         awaitUsed(0, count);
     }

@@ -50,7 +50,7 @@ public final class TestQueue {
         return queues;
     }
 
-    /** The same queue as another machine's driver knows it, after a restore. */
+    /** Returns a copy of this queue for another machine's driver, after a restore. */
     public TestQueue of(TestGuest other, GuestMemory itsMemory) {
         TestQueue queue = new TestQueue(other, itsMemory, index, size, at);
         queue.offered = offered;
@@ -79,7 +79,7 @@ public final class TestQueue {
         guest.descriptorAt(at + (long) head * DESCRIPTOR_SIZE, address, length, flags, next);
     }
 
-    /** Makes a request of one buffer available without telling the device; returns its head. */
+    /** Makes a single-buffer request available without notifying the device, and returns its head. */
     public int offer(long address, long length, boolean writable) {
         int head = offered % size;
         descriptor(head, address, length, writable ? TestGuest.WRITE : 0, 0);
@@ -87,7 +87,7 @@ public final class TestQueue {
         return head;
     }
 
-    /** Makes a chain that was put together by {@link #descriptor} available without telling the device. */
+    /** Makes a chain built with {@link #descriptor} available without notifying the device. */
     public void offerHead(int head) {
         assertTrue(offered - taken < size, "the queue is full");
         memory.putU16(at + AVAILABLE + 4 + 2L * (offered % size), head);
@@ -95,37 +95,37 @@ public final class TestQueue {
         memory.putU16Release(at + AVAILABLE + 2, offered);
     }
 
-    /** Tells the device. */
+    /** Notifies the device. */
     public void kick() {
         guest.writeRegister(MmioRegisters.QUEUE_NOTIFY, index);
     }
 
-    /** Lets this thread be the worker. */
+    /** Serves the queue on this thread. */
     public void serve() {
         guest.transport().serve(index);
     }
 
-    /** Requests that were answered and not taken yet. */
+    /** Returns the number of completed requests that have not been consumed. */
     public int used() {
         return (memory.getU16Acquire(at + USED + 2) - taken) & 0xffff;
     }
 
-    /** Requests that were offered and not taken yet, answered or not. */
+    /** Returns the number of submitted requests that have not been consumed, whether completed or not. */
     public int outstanding() {
         return offered - taken;
     }
 
-    /** Head of the next answered request. */
+    /** Returns the head of the next completed request. */
     public int usedHead() {
         return (int) memory.getU32(at + USED + 4 + 8L * (taken % size));
     }
 
-    /** Bytes written into the next answered request. */
+    /** Returns the bytes written to the next completed request. */
     public int usedLength() {
         return (int) memory.getU32(at + USED + 8 + 8L * (taken % size));
     }
 
-    /** Takes the next answered request. */
+    /** Consumes the next completed request. */
     public void take() {
         assertTrue(used() > 0, "nothing was answered");
         taken++;

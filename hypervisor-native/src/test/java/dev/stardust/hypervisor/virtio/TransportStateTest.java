@@ -83,7 +83,7 @@ class TransportStateTest {
                 e.getMessage());
     }
 
-    /** Bytes with a right checksum are parsed to something, or refused with a sentence. */
+    /** Any bytes with a valid checksum are either parsed or rejected with a message. */
     @Property(tries = 2000, seed = "1")
     void anyBytesAreParsedOrRefused(@ForAll int position, @ForAll int value, @ForAll byte[] tail) {
         byte[] bytes = Arrays.copyOf(golden(), golden().length + tail.length % 16);

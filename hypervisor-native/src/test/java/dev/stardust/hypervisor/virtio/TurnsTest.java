@@ -52,7 +52,7 @@ class TurnsTest {
         net.close();
     }
 
-    /** Each queue of requests has many of the same. */
+    /** Each request queue is filled with many identical requests. */
     @TestFactory
     List<DynamicTest> deviceGivesUpItsTurnAndAsksForTheNext() {
         add("balloon deflate", 1, chain -> chain.readable(new byte[4]), TurnsTest::balloon);
@@ -91,12 +91,12 @@ class TurnsTest {
         return new ScsiDevice(new HeapDisk(4096), "cd");
     }
 
-    /** Of a read of the first sector. */
+    /** Returns the header of a read of the first sector. */
     private static byte[] blockHeader() {
         return new byte[16];
     }
 
-    /** Of TEST UNIT READY. */
+    /** Returns the header of a TEST UNIT READY command. */
     private static byte[] scsiHeader() {
         byte[] header = new byte[51];
         header[0] = 1;
@@ -129,7 +129,7 @@ class TurnsTest {
         assertEquals(11, guest.negotiate(guest.plainFeatures()));
         guest.setUpQueue(queue, QUEUE_SIZE, DESCRIPTORS, AVAILABLE, USED);
         guest.writeRegister(MmioRegisters.STATUS, 15);
-        // All entries of the ring are zero: the one chain.
+        // All ring entries are zero, so they refer to the same chain.
         memory.putU16Release(AVAILABLE + 2, REQUESTS);
         guest.transport().resume();
     }

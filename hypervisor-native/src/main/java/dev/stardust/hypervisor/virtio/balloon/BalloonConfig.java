@@ -32,17 +32,17 @@ final class BalloonConfig {
         words.set(NUM_PAGES, pages);
     }
 
-    /** Pages of 4 KiB that the driver says are in the balloon, any number. */
+    /** Returns the balloon's size in 4 KiB pages as reported by the driver. The value is not validated. */
     int actual() {
         return words.get(ACTUAL);
     }
 
-    /** What the driver says that it fills free pages with. */
+    /** Returns the poison value that the driver claims to fill free pages with. */
     int poisonVal() {
         return words.get(POISON_VAL);
     }
 
-    /** Sets what the driver writes. */
+    /** Sets the driver-writable fields. */
     void setDriverFields(int actual, int poisonVal) {
         words.set(ACTUAL, actual);
         words.set(POISON_VAL, poisonVal);
@@ -65,7 +65,7 @@ final class BalloonConfig {
         writeWord(POISON_VAL, offset, width, value);
     }
 
-    /** Takes the bytes of a write that fall into a word, all at once. */
+    /** Atomically applies the bytes of a write that fall within one word. */
     private void writeWord(int word, long offset, int width, long value) {
         int mask = 0;
         int bits = 0;

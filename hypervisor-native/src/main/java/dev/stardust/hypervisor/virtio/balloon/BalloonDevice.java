@@ -97,7 +97,7 @@ public final class BalloonDevice implements VirtioDevice {
         statsTimer.setInterval(intervalMs);
     }
 
-    /** Target, and what the guest says; from any thread. */
+    /** Returns the target and the values that the guest reports. Thread-safe. */
     public BalloonStatus status() {
         return new BalloonStatus(bytes(config.numPages()), bytes(config.actual()), stats.last());
     }

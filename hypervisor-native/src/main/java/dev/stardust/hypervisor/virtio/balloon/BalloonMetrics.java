@@ -12,24 +12,24 @@ final class BalloonMetrics {
     private final Counter freedBytes = new Counter();
     private final Counter statistics = new Counter();
 
-    /** Counts bytes that the driver put into the balloon, and those of them that went back to the host. */
+    /** Counts the bytes that the driver added to the balloon, and how many of them were returned to the host. */
     void inflated(long bytes, long freed) {
         inflatedBytes.add(bytes);
         freedBytes.add(freed);
     }
 
-    /** Counts bytes that the driver took out of the balloon, as it says. */
+    /** Counts the bytes that the driver claims to have removed from the balloon. */
     void deflated(long bytes) {
         deflatedBytes.add(bytes);
     }
 
-    /** Counts bytes that the driver reported free, and those of them that went back to the host. */
+    /** Counts the bytes that the driver reported as free, and how many of them were returned to the host. */
     void reported(long bytes, long freed) {
         reportedBytes.add(bytes);
         freedBytes.add(freed);
     }
 
-    /** Counts figures that the driver told of its memory. */
+    /** Counts one report of guest memory statistics. */
     void statisticsReceived() {
         statistics.increment();
     }

@@ -23,10 +23,10 @@ record BalloonState(int numPages, int actual, int poisonVal) {
     }
 
     /**
-     * Reads one.
+     * Parses a saved state.
      *
-     * @param ramPages pages of the machine's RAM
-     * @throws IllegalArgumentException if it is no balloon's or of a machine with more RAM
+     * @param ramPages the machine's RAM in pages
+     * @throws IllegalArgumentException if the state is invalid or comes from a machine with more RAM
      */
     static BalloonState parse(byte[] bytes, long ramPages) {
         if (bytes.length != SIZE) {

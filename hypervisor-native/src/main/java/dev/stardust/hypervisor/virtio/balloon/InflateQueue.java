@@ -12,19 +12,19 @@ import org.agrona.concurrent.UnsafeBuffer;
  * of 4 KiB pages. Each batch is sorted, so that adjacent pages are returned to the host together.
  */
 final class InflateQueue extends PageReleaseQueue {
-    /** As many as Linux puts into a request. */
+    /** The number of pages that Linux puts into one request. */
     static final int BATCH = 256;
 
     private final BalloonMetrics metrics;
     private final UnsafeBuffer raw = new UnsafeBuffer(new byte[BATCH * Integer.BYTES]);
     private final int[] pages = new int[BATCH];
 
-    /** Pages in the batch, and those of them that are done. */
+    /** The number of pages in the batch, and how many of them have been processed. */
     private int count;
 
     private int done;
 
-    /** Bytes of the request that were taken into batches. */
+    /** The number of request bytes read so far. */
     private long taken;
 
     InflateQueue(BalloonMetrics metrics) {

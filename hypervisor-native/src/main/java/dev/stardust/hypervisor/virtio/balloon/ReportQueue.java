@@ -8,7 +8,7 @@ import dev.stardust.hypervisor.virtio.DescriptorChain;
  * are the free pages, which are returned to the host.
  */
 final class ReportQueue extends PageReleaseQueue {
-    /** A longer buffer is given back in parts that end at multiples of this. */
+    /** A longer buffer is released in parts that end at multiples of this size. */
     static final long PART_BYTES = 4 << 20;
 
     private final BalloonConfig config;
@@ -22,7 +22,7 @@ final class ReportQueue extends PageReleaseQueue {
         this.metrics = metrics;
     }
 
-    /** Whether the driver counts on finding its {@code poison_val} in the pages. */
+    /** Sets whether the driver expects reported pages to keep its {@code poison_val}. */
     void keepPoison(boolean keep) {
         mustKeepPoison = keep;
     }
@@ -56,7 +56,7 @@ final class ReportQueue extends PageReleaseQueue {
         if (!mustKeepPoison) {
             return memory.release(address, bytes);
         }
-        // A discarded page reads as zeros, which no other poison value survives.
+        // A discarded page reads as zeros, so discarding would destroy any other poison value.
         return config.poisonVal() == 0 ? memory.discard(address, bytes) : 0;
     }
 }

@@ -21,7 +21,7 @@ import org.agrona.concurrent.UnsafeBuffer;
 final class StatsQueue {
     static final int ENTRY_SIZE = 10;
 
-    /** More entries than there are tags are not read. */
+    /** Entries beyond this limit, which exceeds the number of tags, are ignored. */
     static final int MAX_ENTRIES = 64;
 
     private final BalloonMetrics metrics;
@@ -30,10 +30,10 @@ final class StatsQueue {
     /** By tag; guarded by this. */
     private final long[] values = new long[GuestStats.TAGS];
 
-    /** When they came; 0 if they never did. Guarded by this. */
+    /** The time of the last report, or 0 if there was none. Guarded by this. */
     private long atMs;
 
-    /** Whether the buffer at hand was read; used by the queue's worker only. */
+    /** Whether the pending buffer has been read. Used only by the queue worker. */
     private boolean read;
 
     private volatile boolean asked;
@@ -47,7 +47,7 @@ final class StatsQueue {
         asked = true;
     }
 
-    /** The last figures, or null before the first. */
+    /** Returns the latest statistics, or null before the first report. */
     synchronized GuestStats last() {
         return atMs == 0 ? null : GuestStats.of(atMs, values);
     }

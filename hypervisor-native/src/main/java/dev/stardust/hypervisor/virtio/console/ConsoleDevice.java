@@ -47,10 +47,10 @@ public final class ConsoleDevice implements VirtioDevice {
     private final UnsafeBuffer window = new UnsafeBuffer(0, 0);
     private DeviceHost transport;
 
-    /** As the guest reads it. */
+    /** The terminal size, in the format of the configuration space. */
     private volatile int size = packed(DEFAULT_COLUMNS, DEFAULT_ROWS);
 
-    /** Makes one of 80 columns and 24 rows. The backend is closed with it. */
+    /** Creates a console of 80 columns and 24 rows. The backend is closed with the device. */
     public ConsoleDevice(ConsoleBackend backend) {
         this.backend = backend;
     }
@@ -128,7 +128,7 @@ public final class ConsoleDevice implements VirtioDevice {
 
     @Override
     public void activate(long features) {
-        // The size is there whether the driver reads it or not.
+        // The size is always available, regardless of the negotiated features.
     }
 
     @Override

@@ -27,7 +27,7 @@ public final class FolderDevice implements VirtioDevice {
     static final int QUEUES = 2;
     static final int TAG_BYTES = 36;
 
-    /** A request of a megabyte has 256 pages, and some descriptors more. */
+    /** A 1 MiB request needs a descriptor for each of its 256 pages, plus a few more. */
     private static final int QUEUE_SIZE = 1024;
 
     private final VhostUser program;

@@ -58,7 +58,10 @@ final class VhostUser implements AutoCloseable {
     private static final int MOST_BYTES = HEADER_BYTES + Long.BYTES + MOST_REGIONS * REGION_BYTES;
     private static final int VERSION_MASK = 3;
 
-    /** Of sendmsg(2): {@code struct msghdr}, the one {@code struct iovec} of it, {@code struct cmsghdr} and descriptors. */
+    /**
+     * The buffer layout for sendmsg(2): {@code struct msghdr}, one {@code struct iovec}, {@code struct cmsghdr} and the
+     * descriptors.
+     */
     private static final int VECTOR_AT = 56;
 
     private static final int CONTROL_AT = 72;
@@ -101,9 +104,9 @@ final class VhostUser implements AutoCloseable {
     }
 
     /**
-     * Connects to a program that listens.
+     * Connects to a backend's socket.
      *
-     * @throws NativeException if nobody does
+     * @throws NativeException if no backend is listening
      */
     static VhostUser connect(String socket) {
         int fd = UnixSocket.connect(UnixAddress.of(socket));
@@ -117,12 +120,12 @@ final class VhostUser implements AutoCloseable {
         return ByteBuffer.allocateDirect(bytes).order(ByteOrder.nativeOrder());
     }
 
-    /** The connection, which becomes readable when the other side is gone. */
+    /** Returns the connection's descriptor, which becomes readable when the backend disconnects. */
     int fd() {
         return fd;
     }
 
-    /** Whether the other side has ended the connection. */
+    /** Returns whether the backend has closed the connection. */
     boolean isOver() {
         long found = UnixSocket.peek(fd, Libc.address(message), 1);
         return found <= 0 && !UnixSocket.isNotNow(found);
@@ -185,7 +188,7 @@ final class VhostUser implements AutoCloseable {
         answered(GET_VRING_BASE);
     }
 
-    /** Begins a message: its payload is put there. */
+    /** Starts a message and returns the buffer for its payload. */
     private ByteBuffer payload() {
         return message.clear().position(HEADER_BYTES);
     }
@@ -253,7 +256,7 @@ final class VhostUser implements AutoCloseable {
         }
     }
 
-    /** Reads the answer to a request into the message; a payload always has eight bytes. */
+    /** Reads the reply to a request into the message buffer. Its payload always has eight bytes. */
     private void receive(int request) {
         int wanted = HEADER_BYTES + Long.BYTES;
         long end = System.nanoTime() + ANSWER_MS * 1_000_000L;

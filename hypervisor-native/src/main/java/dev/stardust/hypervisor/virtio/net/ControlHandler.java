@@ -81,13 +81,13 @@ final class ControlHandler {
         return (features & feature) != 0;
     }
 
-    /** Two tables, each a count of 32 bits and so many addresses, fill the data. */
+    /** Returns whether the data is exactly two MAC tables, each a 32-bit count followed by that many addresses. */
     private boolean isTablePair(int bytes) {
         long end = tableEnd(DATA, bytes);
         return end > 0 && tableEnd((int) end, bytes) == bytes;
     }
 
-    /** Where the table that begins at {@code at} ends, or -1 if not before {@code bytes}. */
+    /** Returns the end of the table that starts at {@code at}, or -1 if it extends beyond {@code bytes}. */
     private long tableEnd(int at, int bytes) {
         if (at + Integer.BYTES > bytes) {
             return -1;

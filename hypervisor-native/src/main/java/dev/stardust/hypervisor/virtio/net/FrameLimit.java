@@ -15,7 +15,7 @@ final class FrameLimit implements AutoCloseable {
         limiter = new RateLimiter(limit, clockNs);
     }
 
-    /** Becomes readable when a frame that was not allowed is worth another try. */
+    /** Returns a descriptor that becomes readable when a throttled frame should be retried. */
     int timerFd() {
         return timer.fd();
     }

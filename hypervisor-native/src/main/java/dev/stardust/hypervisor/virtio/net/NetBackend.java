@@ -9,13 +9,13 @@ package dev.stardust.hypervisor.virtio.net;
  * addresses that the caller has validated.
  */
 public interface NetBackend extends AutoCloseable {
-    /** Bytes before each frame. */
+    /** The size of the header before each frame. */
     int HEADER_BYTES = 12;
 
-    /** Most bytes of a frame with its header: an Ethernet header with a VLAN tag, and an IP packet of 64 KiB - 1. */
+    /** The maximum frame size, including the header: an Ethernet header with a VLAN tag and a 65,535-byte IP packet. */
     int MAX_BYTES = HEADER_BYTES + 18 + 65_535;
 
-    /** The offloads of {@link NetFeatures} that it is capable of. */
+    /** Returns the {@link NetFeatures} offloads that this backend supports. */
     long offloads();
 
     /** Restricts frames to the {@link #offloads} that the driver negotiated. */
@@ -24,22 +24,23 @@ public interface NetBackend extends AutoCloseable {
     /** A descriptor that becomes readable when a frame arrives. */
     int readableFd();
 
-    /** A descriptor that becomes readable when a frame that was not taken is worth another try. */
+    /** Returns a descriptor that becomes readable when a blocked write should be retried. */
     int writableFd();
 
     /**
-     * Takes the next frame that arrived; what does not fit is cut off.
+     * Reads the next frame, truncating it if it does not fit.
      *
-     * @return its bytes with the header, 0 if there is none now, or a negated error number
+     * @return the frame's size including the header, 0 if no frame is pending, or a negative errno
      */
     int read(long address, int length);
 
     /**
      * Sends a frame.
      *
-     * @param vectors {@code struct iovec}s, 16 bytes each: address and length; the first is the header, the others
-     *     together the frame
-     * @return its bytes with the header, 0 if it cannot be taken now, or a negated error number if it is lost
+     * @param vectors {@code struct iovec}s of 16 bytes (address and length); the first holds the header, the rest
+     *     the frame
+     * @return the frame's size including the header, 0 if the write would block, or a negative errno if the frame
+     *     is lost
      */
     int write(long vectors, int count);
 

@@ -203,7 +203,7 @@ public final class NetDevice implements VirtioDevice, AutoCloseable {
         return ofCopy;
     }
 
-    /** Frees its timers. It is served no more; closed already is no error. */
+    /** Closes the timers and the backend. Call after serving has stopped. Idempotent. */
     @Override
     public void close() {
         receiveLimit.close();

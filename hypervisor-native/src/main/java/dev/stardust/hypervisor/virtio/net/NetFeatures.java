@@ -5,22 +5,22 @@ public final class NetFeatures {
     /** The device completes checksums that the driver left partial. */
     public static final long CSUM = 1L << 0;
 
-    /** The driver takes frames with partial checksums. */
+    /** The driver accepts frames with partial checksums. */
     public static final long GUEST_CSUM = 1L << 1;
 
     static final long MTU = 1L << 3;
     static final long MAC = 1L << 5;
 
-    /** The driver takes TCP over IPv4 in large frames. */
+    /** The driver accepts unsegmented TCP over IPv4 frames. */
     public static final long GUEST_TSO4 = 1L << 7;
 
-    /** The driver takes TCP over IPv6 in large frames. */
+    /** The driver accepts unsegmented TCP over IPv6 frames. */
     public static final long GUEST_TSO6 = 1L << 8;
 
-    /** The device cuts large frames of TCP over IPv4. */
+    /** The device segments large TCP over IPv4 frames. */
     public static final long HOST_TSO4 = 1L << 11;
 
-    /** The device cuts large frames of TCP over IPv6. */
+    /** The device segments large TCP over IPv6 frames. */
     public static final long HOST_TSO6 = 1L << 12;
 
     static final long MRG_RXBUF = 1L << 15;
@@ -30,7 +30,7 @@ public final class NetFeatures {
     static final long GUEST_ANNOUNCE = 1L << 21;
     static final long CTRL_MAC_ADDR = 1L << 23;
 
-    /** All that a backend may do for frames. */
+    /** All offloads that a backend may support. */
     static final long OFFLOADS = CSUM | GUEST_CSUM | GUEST_TSO4 | GUEST_TSO6 | HOST_TSO4 | HOST_TSO6;
 
     private NetFeatures() {}

@@ -27,7 +27,7 @@ final class NetHeader {
     static final int GSO_TCPV4 = 1;
     static final int GSO_TCPV6 = 4;
 
-    /** Smaller segments make a frame into thousands; Linux sends none ({@code TCP_MIN_SND_MSS}). */
+    /** Smaller segments would split one frame into thousands. Linux never uses them ({@code TCP_MIN_SND_MSS}). */
     private static final int MIN_GSO_SIZE = 48;
 
     private static final int CSUM_BYTES = 2;
@@ -35,11 +35,11 @@ final class NetHeader {
     private NetHeader() {}
 
     /**
-     * Checks what a driver wrote and clears what the host is not to look at.
+     * Validates an outgoing header and clears the fields that the host must ignore.
      *
      * @param header a copy that the driver cannot change
-     * @param frameBytes length of the frame behind it
-     * @param features those that the driver accepted
+     * @param frameBytes the length of the frame after the header
+     * @param features the negotiated features
      * @return false if the frame must not be sent
      */
     static boolean cleanForHost(MutableDirectBuffer header, int frameBytes, long features) {

@@ -21,12 +21,12 @@ final class NetMetrics {
             bytes.add(frameBytes);
         }
 
-        /** Counts a frame that is lost: malformed, too large for the other side, or refused by it. */
+        /** Counts a frame that was dropped because it was malformed, too large or refused by the receiver. */
         void dropped() {
             dropped.increment();
         }
 
-        /** Counts a try that the limit did not allow. */
+        /** Counts an attempt that the rate limit blocked. */
         void throttled() {
             throttled.increment();
         }

@@ -12,10 +12,10 @@ import java.util.HexFormat;
  * @param transmitLimit the initial rate limit for traffic from the guest
  */
 public record NetSettings(byte[] mac, int mtu, RateLimit receiveLimit, RateLimit transmitLimit) {
-    /** Least MTU, of IPv4 (RFC 791). */
+    /** The minimum MTU of IPv4 (RFC 791). */
     public static final int MIN_MTU = 68;
 
-    /** Most that the configuration space can name. */
+    /** The largest MTU that fits in the configuration space. */
     public static final int MAX_MTU = 65_535;
 
     public NetSettings {
@@ -29,7 +29,7 @@ public record NetSettings(byte[] mac, int mtu, RateLimit receiveLimit, RateLimit
         }
     }
 
-    /** No limit. */
+    /** Creates settings without rate limits. */
     public NetSettings(byte[] mac, int mtu) {
         this(mac, mtu, RateLimit.NONE, RateLimit.NONE);
     }
@@ -39,7 +39,7 @@ public record NetSettings(byte[] mac, int mtu, RateLimit receiveLimit, RateLimit
         return mac.clone();
     }
 
-    /** The address as people write it. */
+    /** Returns the MAC address in colon-separated hexadecimal. */
     String macText() {
         return text(mac);
     }

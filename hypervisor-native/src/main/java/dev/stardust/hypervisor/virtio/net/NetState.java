@@ -25,7 +25,7 @@ record NetState(byte[] mac, int mtu, boolean linkUp) {
                 .array();
     }
 
-    /** Throws {@link IllegalArgumentException} telling what is wrong. */
+    /** Parses a saved state. Throws {@link IllegalArgumentException} with the reason if it is invalid. */
     static NetState parse(byte[] bytes) {
         ByteBuffer in = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
         require(bytes.length >= Integer.BYTES, "an invalid length of " + bytes.length + " bytes");

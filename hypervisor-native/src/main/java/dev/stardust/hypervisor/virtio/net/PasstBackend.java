@@ -32,10 +32,10 @@ public final class PasstBackend implements NetBackend {
     private final int fd;
     private final Epoll writable = new Epoll(1);
 
-    /** What was read and not handed on, from {@code inputStart} to {@code inputEnd}. */
+    /** Received data that has not been delivered yet, from {@code inputStart} to {@code inputEnd}. */
     private final ByteBuffer input = ByteBuffer.allocateDirect(INPUT_BYTES).order(ByteOrder.BIG_ENDIAN);
 
-    /** The rest of a frame that the socket took in part, from {@code restStart} to {@code restEnd}. */
+    /** The unsent remainder of a partly sent frame, from {@code restStart} to {@code restEnd}. */
     private final ByteBuffer rest = ByteBuffer.allocateDirect(MAX_BYTES);
 
     private final ByteBuffer length = ByteBuffer.allocateDirect(LENGTH_BYTES).order(ByteOrder.BIG_ENDIAN);
@@ -48,9 +48,9 @@ public final class PasstBackend implements NetBackend {
     private boolean closed;
 
     /**
-     * Takes over a connection.
+     * Takes ownership of a connection.
      *
-     * @param fd a nonblocking stream socket
+     * @param fd a non-blocking stream socket
      */
     public PasstBackend(int fd) {
         this.fd = fd;
@@ -59,9 +59,9 @@ public final class PasstBackend implements NetBackend {
     }
 
     /**
-     * Connects to a passt that listens.
+     * Connects to passt's socket.
      *
-     * @throws NativeException if nobody does
+     * @throws NativeException if passt is not listening
      */
     public static PasstBackend connect(String socket) {
         int fd = UnixSocket.connect(UnixAddress.of(socket));
@@ -78,7 +78,7 @@ public final class PasstBackend implements NetBackend {
 
     @Override
     public void useOffloads(long features) {
-        // There are none to be used.
+        // This backend supports no offloads.
     }
 
     @Override
@@ -119,7 +119,7 @@ public final class PasstBackend implements NetBackend {
         return HEADER_BYTES + fits;
     }
 
-    /** Reads more; returns how much, 0 if there is nothing now, or a negated error number. */
+    /** Reads more input. Returns the byte count, 0 if nothing is pending, or a negative errno. */
     private int fill() {
         long start = Libc.address(input);
         UnsafeApi.copyMemory(start + inputStart, start, inputEnd - inputStart);
@@ -185,7 +185,7 @@ public final class PasstBackend implements NetBackend {
             if (sent > 0) {
                 restStart += (int) sent;
             } else if (!later()) {
-                restStart = restEnd; // The connection is lost, which the next frame finds out.
+                restStart = restEnd; // The connection is lost. Sending the next frame detects this.
             }
         }
     }

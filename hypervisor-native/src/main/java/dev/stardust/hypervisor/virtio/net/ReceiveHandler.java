@@ -13,7 +13,7 @@ import org.agrona.concurrent.UnsafeBuffer;
  * is held here, and is lost if the machine is saved in the meantime.
  */
 final class ReceiveHandler {
-    /** One byte more than any frame has: a frame that fills it was cut off. */
+    /** One byte more than the largest frame, so a full buffer means that the frame was truncated. */
     private static final int CAPACITY = NetBackend.MAX_BYTES + 1;
 
     private final NetBackend backend;
@@ -24,7 +24,7 @@ final class ReceiveHandler {
     private final UnsafeBuffer frame = new UnsafeBuffer(frameBytes);
     private long features;
 
-    /** Bytes of the frame that was read and is not delivered, header included; 0 if there is none. */
+    /** The size of the frame that awaits delivery, including its header, or 0 if there is none. */
     private int held;
 
     ReceiveHandler(NetBackend backend, FrameLimit limit, NetMetrics.Direction metrics, BackendErrorLog trouble) {
@@ -38,7 +38,7 @@ final class ReceiveHandler {
         features = newFeatures;
     }
 
-    /** Forgets the frame that is held; frames may get lost. */
+    /** Drops the undelivered frame, which Ethernet permits. */
     void reset() {
         held = 0;
         limit.passed();
@@ -86,14 +86,14 @@ final class ReceiveHandler {
         limit.passed();
     }
 
-    /** Returns false if the driver has too few buffers now; none is taken then. */
+    /** Returns false, without consuming any buffer, if the driver has too few buffers. */
     private boolean deliver(DeviceQueue queue, DescriptorChain first) {
         if (first.writableBytes() >= held) {
             fill(queue, first, 1);
             return true;
         }
         if ((features & NetFeatures.MRG_RXBUF) == 0) {
-            // The driver makes its buffers as large as what it agreed to; one that does not loses the frame.
+            // The driver must supply buffers large enough for the negotiated features. Otherwise the frame is dropped.
             queue.undo(1);
             drop();
             return true;

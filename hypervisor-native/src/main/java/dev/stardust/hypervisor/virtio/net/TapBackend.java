@@ -27,9 +27,9 @@ public final class TapBackend implements NetBackend {
     private boolean closed;
 
     /**
-     * Takes over a descriptor that {@link #openDescriptor} gave, here or in the process that passed it.
+     * Takes ownership of a descriptor from {@link #openDescriptor}, which another process may have passed on.
      *
-     * @throws IllegalArgumentException if it is of something else; it stays open then
+     * @throws IllegalArgumentException if it is not such a descriptor; it is then left open
      */
     public TapBackend(int fd) {
         this.fd = fd;

@@ -47,7 +47,7 @@ final class TransmitHandler {
         features = newFeatures;
     }
 
-    /** Forgets the frame that waited to be sent. */
+    /** Clears the rate limit state of the pending frame. */
     void reset() {
         limit.passed();
     }
@@ -83,7 +83,7 @@ final class TransmitHandler {
         return NetHeader.cleanForHost(header, (int) bytes - NetBackend.HEADER_BYTES, features);
     }
 
-    /** Returns false if the frame is to be offered again later. */
+    /** Returns false if the frame must be retried later. */
     private boolean send(DescriptorChain chain) {
         if (!limit.allows(chain.readableBytes() - NetBackend.HEADER_BYTES)) {
             metrics.throttled();

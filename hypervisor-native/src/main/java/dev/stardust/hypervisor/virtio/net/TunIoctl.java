@@ -11,10 +11,10 @@ public final class TunIoctl {
     public static final long TUNGETIFF = number(READ, 210);
     public static final long TUNSETVNETHDRSZ = number(WRITE, 216);
 
-    /** Of {@code <linux/sockios.h>}: an interface's number, asked of any socket. */
+    /** From {@code <linux/sockios.h>}: gets an interface's index, through any socket. */
     public static final long SIOCGIFINDEX = 0x8933;
 
-    /** {@code struct ifreq}: name of 16 bytes, flags of 2, and more that tun does not use. */
+    /** {@code struct ifreq}: a 16-byte name, 2 bytes of flags, and fields that tun does not use. */
     static final int IFREQ_BYTES = 40;
 
     static final int IFREQ_NAME_BYTES = 16;
@@ -30,7 +30,10 @@ public final class TunIoctl {
 
     private TunIoctl() {}
 
-    /** As {@code <asm-generic/ioctl.h>} does it; all of these are defined for an {@code int}, whatever they take. */
+    /**
+     * Encodes an ioctl number as {@code <asm-generic/ioctl.h>} does. All of these ioctls declare an {@code int}
+     * argument, regardless of their real one.
+     */
     private static long number(long direction, int nr) {
         return direction | (Integer.BYTES << 16) | (TYPE << 8) | nr;
     }

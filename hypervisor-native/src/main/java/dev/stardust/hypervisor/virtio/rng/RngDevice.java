@@ -22,7 +22,7 @@ import java.util.Map;
  * transport.
  */
 public final class RngDevice implements VirtioDevice, AutoCloseable {
-    /** Bytes that a request is given at most, however large its buffers are: getrandom does not return before. */
+    /** The maximum bytes per request, regardless of buffer size, because getrandom blocks until it has filled them. */
     public static final int MAX_REQUEST_BYTES = 4096;
 
     static final int DEVICE_ID = 4;
@@ -71,12 +71,12 @@ public final class RngDevice implements VirtioDevice, AutoCloseable {
 
     @Override
     public void activate(long features) {
-        // There are none to agree on.
+        // The device has no features to negotiate.
     }
 
     @Override
     public void reset() {
-        // It has no state.
+        // The device has no state.
     }
 
     @Override

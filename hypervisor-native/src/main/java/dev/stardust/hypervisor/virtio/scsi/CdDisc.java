@@ -13,7 +13,7 @@ final class CdDisc {
     private static final int FRAMES_PER_SECOND = 75;
     private static final int LEAD_IN_FRAMES = 2 * FRAMES_PER_SECOND;
     private static final int FRAMES_PER_MINUTE = 60 * FRAMES_PER_SECOND;
-    /** 255 minutes, 59 seconds, 74 frames, which stands for everything behind it too. */
+    /** The highest address (255 minutes, 59 seconds, 74 frames), also reported for all later positions. */
     private static final long LAST_FRAME = 256 * FRAMES_PER_MINUTE - 1;
 
     private static final int CURRENT_FEATURES = 1;
@@ -74,7 +74,7 @@ final class CdDisc {
         }
         reply.u32(0).u16(0).u16(pages.profile);
         for (byte[] feature : pages.features) {
-            // No feature that we have needs more than the lower byte of its code.
+            // All supported feature codes fit in the low byte.
             boolean current = (feature[2] & 1) != 0;
             boolean wanted = kind == ONE_FEATURE ? feature[1] == from : feature[1] >= from;
             if (wanted && (current || kind != CURRENT_FEATURES)) {
@@ -84,7 +84,7 @@ final class CdDisc {
         return reply.lengthAtStart(4).cutTo(cdb.u16(7));
     }
 
-    /** GET EVENT STATUS NOTIFICATION: nothing ever happens to the medium. */
+    /** GET EVENT STATUS NOTIFICATION: reports no event, because the medium never changes. */
     int getEventStatus(Cdb cdb, CdReply reply) {
         boolean polled = (cdb.u8(1) & 1) != 0;
         if (!polled) {

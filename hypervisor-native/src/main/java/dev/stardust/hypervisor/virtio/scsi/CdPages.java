@@ -15,7 +15,7 @@ final class CdPages {
     private static final String REVISION = "1   ";
     private static final byte CD_DEVICE = 0x05;
 
-    /** 80 minutes of 75 blocks a second; what is larger is a DVD. */
+    /** The capacity of a CD: 80 minutes at 75 blocks per second. A larger disc is reported as a DVD. */
     private static final long CD_BLOCKS = 80 * 60 * 75;
 
     private static final int CD_PROFILE = 0x08;
@@ -66,7 +66,7 @@ final class CdPages {
         };
     }
 
-    /** A page of vital product data, null if there is none of that number. */
+    /** Returns the vital product data page with this number, or null. */
     byte[] vitalPage(int number) {
         for (byte[] page : vitalPages) {
             if (page[1] == (byte) number) {

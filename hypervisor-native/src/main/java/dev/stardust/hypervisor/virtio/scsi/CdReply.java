@@ -9,7 +9,7 @@ import org.agrona.concurrent.UnsafeBuffer;
  * command requested.
  */
 final class CdReply {
-    /** More than the longest answer, which is that of all features. */
+    /** Larger than the longest response, which is the list of all features. */
     private static final int CAPACITY = 256;
 
     private final UnsafeBuffer bytes = new UnsafeBuffer(new byte[CAPACITY]);
@@ -39,7 +39,7 @@ final class CdReply {
         return all(values, 0);
     }
 
-    /** All values but the first {@code skip}. */
+    /** Appends all values except the first {@code skip}. */
     CdReply all(byte[] values, int skip) {
         bytes.putBytes(length, values, skip, values.length - skip);
         length += values.length - skip;
@@ -52,7 +52,7 @@ final class CdReply {
         return this;
     }
 
-    /** Puts the number of bytes that follow a length field of 1, 2 or 4 bytes at the start into it. */
+    /** Sets the leading length field, of 1, 2 or 4 bytes, to the number of bytes that follow it. */
     CdReply lengthAtStart(int fieldBytes) {
         int following = length - fieldBytes;
         switch (fieldBytes) {

@@ -22,9 +22,9 @@ final class CdRom {
     private long readBytes;
 
     /**
-     * Makes one.
+     * Creates a drive.
      *
-     * @param blocks of 2048 bytes that the disc has, at least 1
+     * @param blocks the disc size in 2048-byte blocks, at least 1
      */
     CdRom(String serial, long blocks) {
         this.blocks = blocks;
@@ -32,7 +32,7 @@ final class CdRom {
         disc = new CdDisc(pages, blocks);
     }
 
-    /** As after power-on. */
+    /** Resets the drive to its power-on state. */
     void reset() {
         attention = Sense.POWER_ON_OR_RESET;
     }
@@ -50,7 +50,7 @@ final class CdRom {
         return blocks;
     }
 
-    /** What the last command answers. */
+    /** Returns the last command's response. */
     CdReply reply() {
         return reply;
     }
@@ -129,7 +129,7 @@ final class CdRom {
         return good ? Sense.NONE : Sense.INVALID_FIELD_IN_CDB;
     }
 
-    /** The disc always turns, and the tray, as the capabilities say, does not open. */
+    /** Start and stop have no effect. Load and eject are rejected, as the capabilities page declares. */
     private static int startStop(Cdb cdb) {
         boolean loadOrEject = (cdb.u8(4) & 2) != 0;
         return fieldIs(!loadOrEject);

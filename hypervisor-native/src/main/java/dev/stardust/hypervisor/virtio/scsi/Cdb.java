@@ -31,7 +31,7 @@ final class Cdb {
     static final int READ_12 = 0xa8;
     static final int WRITE_12 = 0xaa;
 
-    /** Longest that a device of ours knows. */
+    /** The length of the longest supported CDB. */
     static final int SIZE = 16;
 
     private final DirectBuffer bytes;

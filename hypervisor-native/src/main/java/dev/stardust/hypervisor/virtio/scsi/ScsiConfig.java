@@ -18,7 +18,7 @@ final class ScsiConfig {
     static final int DEFAULT_SENSE_SIZE = 96;
     static final int DEFAULT_CDB_SIZE = 32;
 
-    /** Most bytes of sense data, and of a CDB, that a driver may choose. */
+    /** The maximum sense data size and CDB size that a driver may select, in bytes. */
     static final int MAX_SIZE = 256;
 
     private static final ByteOrder LE = ByteOrder.LITTLE_ENDIAN;
@@ -31,7 +31,7 @@ final class ScsiConfig {
     private static final int SENSE_SIZE = 20;
     private static final int CDB_SIZE = 24;
 
-    /** Of 512 bytes: 1 MiB. */
+    /** The maximum transfer size in 512-byte sectors (1 MiB). */
     private static final int MOST_SECTORS = 2048;
 
     private static final int EVENT_SIZE = 16;
@@ -53,7 +53,7 @@ final class ScsiConfig {
         setSizes(DEFAULT_SENSE_SIZE, DEFAULT_CDB_SIZE);
     }
 
-    /** Whether a driver may choose these. */
+    /** Returns whether a driver may select these sizes. */
     static boolean allows(int senseSize, int cdbSize) {
         return senseSize >= 0 && senseSize <= MAX_SIZE && cdbSize >= Cdb.SIZE && cdbSize <= MAX_SIZE;
     }
@@ -73,7 +73,7 @@ final class ScsiConfig {
         return value;
     }
 
-    /** Takes one of the two sizes; a size that is not allowed stays as it was. */
+    /** Sets the sense size or the CDB size. An invalid value is ignored. */
     synchronized void write(long offset, int width, long value) {
         if (width != Integer.BYTES || (offset != SENSE_SIZE && offset != CDB_SIZE)) {
             return;

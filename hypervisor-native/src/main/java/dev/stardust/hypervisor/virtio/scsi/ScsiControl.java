@@ -48,10 +48,10 @@ final class ScsiControl {
     }
 
     /**
-     * Answers a request.
+     * Handles a request.
      *
-     * @return bytes written into its writable part
-     * @throws VirtioFaultException if it is too short or of no known type
+     * @return the number of bytes written to its writable part
+     * @throws VirtioFaultException if the request is too short or has an unknown type
      */
     int answer(DescriptorChain chain) {
         chain.readFirst(request, Integer.BYTES);

@@ -40,11 +40,11 @@ public final class ScsiDevice implements VirtioDevice {
     private boolean closed;
 
     /**
-     * Makes one.
+     * Creates a controller with its drive.
      *
-     * @param iso the disc; what its size has beyond whole blocks of 2048 bytes is not shown
-     * @param serial what the guest reads as the drive's serial number, at most 20 bytes of ASCII
-     * @throws IllegalArgumentException if the disc has not one block
+     * @param iso the disc; a partial 2048-byte block at its end is hidden from the guest
+     * @param serial the drive's serial number, at most 20 bytes of ASCII
+     * @throws IllegalArgumentException if the disc is smaller than one block
      */
     public ScsiDevice(BlockBackend iso, String serial) {
         this(iso, serial, System::nanoTime);
@@ -91,7 +91,7 @@ public final class ScsiDevice implements VirtioDevice {
 
     @Override
     public void activate(long features) {
-        // There is none of its own to be agreed on.
+        // The device has no features to negotiate.
     }
 
     @Override

@@ -11,12 +11,12 @@ final class ScsiLun {
 
     private ScsiLun() {}
 
-    /** Whether it names our one target. */
+    /** Returns whether the address selects the controller's only target. */
     static boolean isTarget(DirectBuffer bytes, int at) {
         return bytes.getByte(at) == 1 && bytes.getByte(at + 1) == 0;
     }
 
-    /** Whether it names the one unit that our target has. */
+    /** Returns whether the address selects that target's only logical unit. */
     static boolean isUnit(DirectBuffer bytes, int at) {
         int addressMethod = bytes.getByte(at + 2) & 0xc0;
         return isTarget(bytes, at)

@@ -13,7 +13,7 @@ final class ScsiMetrics {
     private final Counter errors = new Counter();
     private final LatencyRecorder readLatency = new LatencyRecorder();
 
-    /** Counts a command, whatever became of it. */
+    /** Counts a command, whether it succeeded or failed. */
     void command(boolean good) {
         commands.increment();
         if (!good) {

@@ -48,10 +48,10 @@ final class ScsiRequest {
     }
 
     /**
-     * Executes and answers a command.
+     * Executes a command and writes its response.
      *
-     * @return whether it was good
-     * @throws VirtioFaultException if the command or the room for its answer is too short
+     * @return whether the command succeeded
+     * @throws VirtioFaultException if the command or its response buffer is too short
      */
     boolean answer(DescriptorChain chain) {
         int headerSize = CDB_OFFSET + config.cdbSize();
@@ -112,17 +112,17 @@ final class ScsiRequest {
         chain.writeFirst(response, SENSE_OFFSET + senseSize);
     }
 
-    /** Why the disc could not be read for the last command; null if it could. */
+    /** Returns the last command's disc read error, or null. */
     IOException failure() {
         return failure;
     }
 
-    /** Bytes of data that the last command brought. */
+    /** Returns the number of data bytes that the last command transferred. */
     long transferredBytes() {
         return transferredBytes;
     }
 
-    /** Bytes that answering it wrote into its writable part. */
+    /** Returns the number of bytes written to the last request's writable part. */
     long writtenBytes() {
         return writtenBytes;
     }

@@ -24,7 +24,7 @@ final class ByteRing {
         size = 0;
     }
 
-    /** Copies bytes to the end; the caller has seen to it that there is room. */
+    /** Appends bytes. The caller must have checked that they fit. */
     void append(long from, int length) {
         int tail = (head + size) % capacity;
         int first = Math.min(length, capacity - tail);
@@ -33,7 +33,7 @@ final class ByteRing {
         size += length;
     }
 
-    /** Hands bytes to a socket until it takes no more; returns how many, or a negative error number if none. */
+    /** Sends bytes until the socket is full. Returns the count, or a negative errno if nothing was sent. */
     long sendTo(int fd) {
         long sent = 0;
         while (size > 0) {

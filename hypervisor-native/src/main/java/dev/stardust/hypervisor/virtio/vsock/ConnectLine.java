@@ -22,9 +22,9 @@ final class ConnectLine {
     private ConnectLine() {}
 
     /**
-     * Looks at the first bytes that a host program sent.
+     * Parses the first bytes that a host program sent.
      *
-     * @return {@link #port(long)} and {@link #length} of the line, or {@link #INCOMPLETE}, or {@link #WRONG}
+     * @return a value for {@link #port(long)} and {@link #length}, or {@link #INCOMPLETE}, or {@link #WRONG}
      */
     static long parse(DirectBuffer bytes, int length) {
         for (int i = 0; i < WORD.length; i++) {

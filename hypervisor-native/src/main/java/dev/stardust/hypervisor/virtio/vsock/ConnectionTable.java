@@ -44,7 +44,7 @@ final class ConnectionTable implements AutoCloseable {
         return freeCount == 0;
     }
 
-    /** Connections that there are, whatever their state. */
+    /** Returns the number of connections in any state. */
     int size() {
         return places.length - freeCount;
     }
@@ -76,12 +76,12 @@ final class ConnectionTable implements AutoCloseable {
         return byPorts.get(key(hostPort, guestPort));
     }
 
-    /** The connection in a place, which may be free. */
+    /** Returns the connection in a slot, which may be free. */
     VsockConnection at(int place) {
         return places[place];
     }
 
-    /** Closes a connection's socket and gives its place back. */
+    /** Closes a connection's socket and frees its slot. */
     void free(VsockConnection connection) {
         unregister(connection);
         connection.free();
@@ -100,7 +100,7 @@ final class ConnectionTable implements AutoCloseable {
         return turnCount > 0;
     }
 
-    /** The connection whose turn it is, which may have been closed since it was queued. */
+    /** Dequeues the next scheduled connection, which may have been closed since it was queued. */
     VsockConnection nextTurn() {
         VsockConnection connection = places[turns[firstTurn]];
         firstTurn = (firstTurn + 1) % turns.length;

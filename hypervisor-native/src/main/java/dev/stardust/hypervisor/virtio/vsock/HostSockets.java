@@ -60,7 +60,7 @@ final class HostSockets implements AutoCloseable {
         return epoll.fd();
     }
 
-    /** Connects to the host program that listens for the guest's port; its descriptor, or a negative error number. */
+    /** Connects to the host socket for a port. Returns the descriptor, or a negative errno. */
     int connect(int port) {
         guestTarget.setNumber(port);
         return UnixSocket.connect(guestTarget);

@@ -29,13 +29,13 @@ final class PacketHeader {
     static final int CREDIT_UPDATE = 6;
     static final int CREDIT_REQUEST = 7;
 
-    /** Flags of SHUTDOWN: its sender reads no more. */
+    /** SHUTDOWN flag: the sender will not receive more data. */
     static final int NO_RECEIVE = 1;
 
-    /** Its sender writes no more. */
+    /** SHUTDOWN flag: the sender will not send more data. */
     static final int NO_SEND = 2;
 
-    /** Neither. */
+    /** Both SHUTDOWN flags. */
     static final int NEITHER = NO_RECEIVE | NO_SEND;
 
     private static final ByteOrder LE = ByteOrder.LITTLE_ENDIAN;
@@ -54,15 +54,15 @@ final class PacketHeader {
     private final UnsafeBuffer bytes = new UnsafeBuffer(new byte[SIZE]);
 
     /**
-     * Takes the header of a packet of the guest's.
+     * Reads the header of a packet from the guest.
      *
-     * @throws dev.stardust.hypervisor.virtio.VirtioFaultException if the request is shorter
+     * @throws dev.stardust.hypervisor.virtio.VirtioFaultException if the request is shorter than a header
      */
     void read(DescriptorChain chain) {
         chain.readFirst(bytes, SIZE);
     }
 
-    /** Puts the header before the payload of a packet for the guest; the caller has seen to it that it fits. */
+    /** Writes the header in front of a packet's payload. The caller must have checked that it fits. */
     void write(DescriptorChain chain) {
         chain.writeFirst(bytes, SIZE);
     }
@@ -102,7 +102,7 @@ final class PacketHeader {
         return bytes.getInt(DST_PORT, LE);
     }
 
-    /** Bytes of payload as the sender says. */
+    /** Returns the payload length that the sender claims. */
     long length() {
         return Integer.toUnsignedLong(bytes.getInt(LEN, LE));
     }

@@ -22,7 +22,7 @@ final class Receiver {
         this.metrics = metrics;
     }
 
-    /** Fills buffers as long as there are any and something to put into them. */
+    /** Fills buffers until the buffers or the pending packets run out. */
     void serve(DeviceQueue buffers) {
         while (!resets.isEmpty() || table.hasTurns()) {
             DescriptorChain chain = buffers.next();

@@ -25,7 +25,7 @@ final class ResetQueue {
         size = 0;
     }
 
-    /** Answers a packet of the guest's; the caller has seen to it that there is room. */
+    /** Queues a reset in reply to a guest packet. The queue must not be full. */
     void add(int hostPort, int guestPort, int type) {
         int tail = (head + size) % CAPACITY;
         ports[tail] = ConnectionTable.key(hostPort, guestPort);
@@ -33,7 +33,7 @@ final class ResetQueue {
         size++;
     }
 
-    /** Fills in the oldest and forgets it. */
+    /** Dequeues the oldest reset into the header. */
     void take(PacketHeader header, long guestCid) {
         long key = ports[head];
         header.addresses(VsockDevice.HOST_CID, ConnectionTable.hostPort(key), guestCid, ConnectionTable.guestPort(key));

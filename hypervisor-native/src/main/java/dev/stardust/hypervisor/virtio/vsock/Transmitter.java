@@ -104,7 +104,7 @@ final class Transmitter {
         switch (header.op()) {
             case PacketHeader.RW -> data(connection, chain);
             case PacketHeader.SHUTDOWN -> shutdown(connection);
-            case PacketHeader.CREDIT_UPDATE -> {} // its numbers were taken already
+            case PacketHeader.CREDIT_UPDATE -> {} // the credit was already updated
             case PacketHeader.CREDIT_REQUEST -> connection.send(PacketHeader.CREDIT_UPDATE);
             case PacketHeader.RST -> {
                 metrics.reset.increment();
@@ -126,7 +126,7 @@ final class Transmitter {
         metrics.fromGuestBytes.add(length);
     }
 
-    /** A guest that neither sends nor receives any more is answered by RST at once and may use its port again. */
+    /** If the guest has shut down both directions, replies with RST immediately so that it can reuse its port. */
     private void shutdown(VsockConnection connection) {
         connection.guestEnds(header.flags());
         if (connection.guestEnded(PacketHeader.NEITHER)) {

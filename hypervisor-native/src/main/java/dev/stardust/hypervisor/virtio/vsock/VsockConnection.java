@@ -11,10 +11,10 @@ import dev.stardust.hypervisor.virtio.DescriptorChain;
  * much it has consumed.
  */
 final class VsockConnection {
-    /** Bytes that the guest may send ahead of the host program, which are all that a connection holds. */
+    /** The bytes that the guest may send ahead of the host program. A connection buffers no more than this. */
     static final int WINDOW_BYTES = 64 << 10;
 
-    /** Most payload of one packet, so that connections take turns. */
+    /** The maximum payload per packet, so that connections are served fairly. */
     private static final int MAX_PAYLOAD_BYTES = 64 << 10;
 
     /** The number of consumed bytes after which the guest gets a credit update at the latest. */
@@ -43,7 +43,7 @@ final class VsockConnection {
     private int guestPort;
     private boolean queued;
 
-    /** Packets that the guest is to get, a bit for each operation. */
+    /** The control packets pending for the guest, one bit per operation. */
     private int pending;
 
     private boolean readable;
@@ -62,7 +62,7 @@ final class VsockConnection {
     private int takenTold;
 
     /**
-     * An empty place.
+     * Creates a free slot.
      *
      * @param bufferAddress native memory of {@link #WINDOW_BYTES}
      */
@@ -81,12 +81,12 @@ final class VsockConnection {
         state = State.REQUESTED;
         hostPort = newHostPort;
         guestPort = newGuestPort;
-        // More may have come with the line.
+        // More data may have arrived with the CONNECT line.
         readable = true;
         send(PacketHeader.REQUEST);
     }
 
-    /** Takes a connection that the guest asked for. */
+    /** Accepts a connection that the guest requested. */
     void accept(int socket, int newHostPort, int newGuestPort) {
         begin(State.OPEN, socket);
         hostPort = newHostPort;
@@ -156,7 +156,7 @@ final class VsockConnection {
         creditAsked &= credit() == 0;
     }
 
-    /** Bytes that the guest has room for. A guest that claims to have taken more than was sent has none. */
+    /** Returns the free space in the guest's buffer, or 0 if the guest claims to have consumed more than was sent. */
     private int credit() {
         long onTheWay = Integer.toUnsignedLong(sent - guestTaken);
         long room = Integer.toUnsignedLong(guestWindow) - onTheWay;
@@ -188,9 +188,9 @@ final class VsockConnection {
     }
 
     /**
-     * Puts the next packet into a request of the guest's; header and payload.
+     * Writes the next packet's header and payload into a guest receive buffer.
      *
-     * @return its bytes, or 0 if there was nothing to read after all
+     * @return the packet's size, or 0 if the socket had no data after all
      */
     int write(DescriptorChain chain, PacketHeader header, long guestCid) {
         int payload = 0;
@@ -211,7 +211,10 @@ final class VsockConnection {
         return PacketHeader.SIZE + payload;
     }
 
-    /** Reads behind where the header goes; 0 when there is nothing or what is next is pending. */
+    /**
+     * Reads the payload into the space after the header. Returns 0 if there is no data, or if a control packet is now
+     * pending instead.
+     */
     private int readSocket(DescriptorChain chain) {
         long result = readInto(chain, credit());
         if (result > 0) {
@@ -263,7 +266,7 @@ final class VsockConnection {
         return bytes <= WINDOW_BYTES - toHost.size();
     }
 
-    /** Takes the payload of a packet, for which there is room. */
+    /** Consumes the payload of a guest packet. The caller must have checked that it fits. */
     void take(DescriptorChain chain, int length) {
         long skip = PacketHeader.SIZE;
         int left = length;
@@ -307,7 +310,7 @@ final class VsockConnection {
             return (int) result;
         }
         if (!UnixSocket.isNotNow(result)) {
-            // The host program reads no more: what it did not take is lost, and the guest is told to stop.
+            // The host program has stopped reading. Drop the buffered data and ask the guest to stop sending.
             hostEnded |= PacketHeader.NO_RECEIVE;
             send(PacketHeader.SHUTDOWN);
             count(toHost.size());
@@ -340,7 +343,7 @@ final class VsockConnection {
         return (hostEnded & flags) == flags;
     }
 
-    /** Whether all that the guest sent was handed over, or has nobody to go to. */
+    /** Returns whether all data from the guest has been forwarded or dropped. */
     boolean isDrained() {
         return toHost.size() == 0;
     }
@@ -365,7 +368,7 @@ final class VsockConnection {
         return guestPort;
     }
 
-    /** Whether it waits for its turn to send to the guest; kept by the table. */
+    /** Returns whether the table has scheduled this connection to send to the guest. */
     boolean queued() {
         return queued;
     }

@@ -88,7 +88,7 @@ public final class VsockDevice implements VirtioDevice, AutoCloseable {
         return metrics.read();
     }
 
-    /** Connections that there are, those that are about to begin or to end included. */
+    /** Returns the number of connections, including those that are opening or closing. */
     int connections() {
         return table.size();
     }
@@ -113,7 +113,7 @@ public final class VsockDevice implements VirtioDevice, AutoCloseable {
         return QUEUE_SIZE;
     }
 
-    /** The configuration is the guest's number, 8 bytes. */
+    /** The configuration space is the guest's 8-byte context id. */
     @Override
     public long readConfig(long offset, int width) {
         return offset >= 0 && offset < Long.BYTES ? guestCid >>> (offset * Byte.SIZE) : 0;
@@ -131,7 +131,7 @@ public final class VsockDevice implements VirtioDevice, AutoCloseable {
 
     @Override
     public void activate(long features) {
-        // Nothing depends on them: stream sockets are there in any case.
+        // Stream sockets are available regardless of the negotiated features.
     }
 
     @Override

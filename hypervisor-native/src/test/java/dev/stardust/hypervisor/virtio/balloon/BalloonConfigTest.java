@@ -11,7 +11,7 @@ import net.jqwik.api.constraints.LongRange;
 import org.junit.jupiter.api.Test;
 
 class BalloonConfigTest {
-    /** As an array in which the driver may write bytes 4 to 7 and 12 to 15. */
+    /** Compares with a byte array in which only bytes 4 to 7 and 12 to 15 are writable. */
     @Property(tries = 1000, seed = "1")
     void writesOfAnyWidthAndPlaceReachOnlyTheDriversFields(
             @ForAll @LongRange(min = -9, max = 24) long offset,

@@ -12,7 +12,7 @@ final class BalloonGuest implements AutoCloseable {
     static final int PAGES = 4096;
     static final long RAM_BYTES = (long) PAGES * PAGE;
 
-    /** Where rings and requests are; what is above is free to be given up. */
+    /** The rings and requests lie below this page. All other pages may be released. */
     static final int FIRST_FREE_PAGE = 0x100;
 
     private static final long REQUEST = 0x5000;
@@ -49,7 +49,7 @@ final class BalloonGuest implements AutoCloseable {
         return new TestChain(memory, TestGuest.descriptors(queue), REQUEST, RAM_BYTES);
     }
 
-    /** Names pages in a request to the inflate or the deflate queue. */
+    /** Submits page numbers to the inflate or deflate queue. */
     void give(int queue, int... pages) {
         chain(queue).readable(numbers(pages));
         driver.submit(queue, 0);
@@ -63,7 +63,7 @@ final class BalloonGuest implements AutoCloseable {
         return numbers.array();
     }
 
-    /** Lets the worker have turns until the queue has used that many. */
+    /** Serves the queue until {@code count} requests are complete, and returns the number of batches. */
     int turnsUntilUsed(int queue, int count) {
         int turns = 0;
         while (driver.usedIndex(queue) != count) {

@@ -33,7 +33,7 @@ class FreePageReportingTest {
         guest.driver.submit(queue, 0);
     }
 
-    /** Drivers differ in which of them is the queue when hints are not offered. */
+    /** Without free page hinting, drivers use either number for the reporting queue. */
     @ParameterizedTest
     @ValueSource(ints = {3, 4})
     void reportedRangesGoBackToTheHost(int queue) throws IOException {

@@ -46,7 +46,7 @@ public final class HostileBalloon implements HostileSubject {
         }
     }
 
-    /** Runs of pages, most of them in RAM and few of them those of the rings. */
+    /** Returns runs of pages, mostly in RAM and rarely those that hold the rings. */
     private byte[] pages(Random random) {
         ByteBuffer pages =
                 ByteBuffer.allocate(4 * random.nextInt(300) + random.nextInt(4)).order(ByteOrder.LITTLE_ENDIAN);

@@ -21,7 +21,7 @@ final class BlockGuest implements AutoCloseable {
     final BlockDevice device;
     final TestGuest driver;
 
-    /** What for requests wait, each time that this changed. */
+    /** The reason why requests are waiting, recorded each time it changes. */
     final List<String> spaceWaits = new ArrayList<>();
 
     long nowNs = 1_000;
@@ -32,7 +32,7 @@ final class BlockGuest implements AutoCloseable {
         driver = new TestGuest(device, memory);
     }
 
-    /** Started with all that the device offers. */
+    /** Starts the driver and returns this guest. */
     BlockGuest started() {
         driver.start();
         return this;

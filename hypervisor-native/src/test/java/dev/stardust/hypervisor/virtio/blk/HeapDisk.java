@@ -79,7 +79,7 @@ public final class HeapDisk implements BlockBackend {
         flushes++;
     }
 
-    /** An assertion error is none of what a transport turns into a fault: it ends the test. */
+    /** Throws an AssertionError, which the transport does not convert to a fault, so the test fails. */
     private void check(long offset, long length) throws IOException {
         if (offset < 0 || length < 0 || length > bytes.length - offset) {
             throw new AssertionError(length + " bytes at " + offset + " of a disk of " + bytes.length);

@@ -63,7 +63,7 @@ public final class HostileDisk implements HostileSubject {
         return ranges.array();
     }
 
-    /** A limit comes and goes. */
+    /** Sets or removes a rate limit. */
     @Override
     public void disturb(Random random) {
         device.limit(

@@ -32,7 +32,7 @@ public final class HostileConsole implements HostileSubject {
         }
         for (int i = random.nextInt(TestChain.MAX_LENGTH); i >= 0; i--) {
             int bytes = random.nextInt(2000);
-            // Now and then the wrong way round.
+            // Occasionally use the wrong direction.
             if (receive != (random.nextInt(16) == 0)) {
                 chain.writable(bytes);
             } else {

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A folder that a real virtiofsd serves; the guest is the test, which speaks FUSE. */
+/** Tests a host directory that a real virtiofsd serves. The test acts as the guest and sends FUSE requests. */
 @Timeout(60)
 class FolderDeviceTest {
     private static final long RAM_BYTES = 4 << 20;
@@ -37,7 +37,7 @@ class FolderDeviceTest {
     @TempDir
     Path folder;
 
-    /** As one who is root in a namespace alone. */
+    /** Starts virtiofsd as a user that is root only within a user namespace. */
     private Process serve() throws IOException, InterruptedException {
         Path program = Stream.of("/usr/lib/qemu/virtiofsd", "/usr/libexec/virtiofsd")
                 .map(Path::of)
@@ -115,7 +115,7 @@ class FolderDeviceTest {
             return ask(LOOKUP, 1, (name + "\0").getBytes(StandardCharsets.UTF_8));
         }
 
-        /** A file that is there, by the first name that was found. */
+        /** Looks up an existing file and reads it. */
         String read(String name) throws InterruptedException {
             assertEquals(0, find(name));
             long node = memory.getU64(ANSWER + ANSWER_HEADER_BYTES);
@@ -151,7 +151,7 @@ class FolderDeviceTest {
             assertTrue(guest.interrupt().drain());
             assertThrows(IllegalStateException.class, device::save);
 
-            // A driver that begins anew, as after a reboot.
+            // Restart the driver, as after a reboot.
             guest.writeRegister(0x70, 0);
             assertTrue(program.isAlive(), this::log);
             guest.start();

@@ -44,10 +44,10 @@ class VhostUserTest {
         private final int answers;
 
         /**
-         * Listens.
+         * Starts listening.
          *
-         * @param refusal what it says to what needs no answer but is to be acknowledged
-         * @param answers after so many answers it says nonsense
+         * @param refusal the value that acknowledges messages without a reply of their own
+         * @param answers the number of valid replies, after which replies are invalid
          */
         Program(long refusal, int answers) throws IOException {
             this.refusal = refusal;
@@ -187,7 +187,7 @@ class VhostUserTest {
                         refused.getMessage().contains(answers == 99 ? "refused" : "invalid reply"),
                         refused::getMessage);
                 while (program.heard.take().request() >= 0) {
-                    // It also hears of the end.
+                    // The backend also sees the disconnect.
                 }
             }
             Files.delete(folder.resolve("sock"));

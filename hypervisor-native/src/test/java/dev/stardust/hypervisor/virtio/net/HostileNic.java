@@ -61,7 +61,7 @@ public final class HostileNic implements HostileSubject {
         return frame;
     }
 
-    /** Most ask for what is allowed. */
+    /** Returns a random header, which is usually valid. */
     private static byte[] header(Random random) {
         boolean partial = random.nextBoolean();
         boolean large = partial && random.nextInt(4) == 0;
@@ -85,7 +85,7 @@ public final class HostileNic implements HostileSubject {
         chain.readable(data).writable(random.nextInt(8) == 0 ? 0 : 1);
     }
 
-    /** The network is full, or fails, or somebody pulls the cable, or a limit comes and goes. */
+    /** Randomly fills or fails the backend, or changes the link state or the rate limits. */
     @Override
     public void disturb(Random random) {
         boolean well = random.nextBoolean();

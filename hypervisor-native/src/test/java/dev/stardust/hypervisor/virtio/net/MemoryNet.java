@@ -19,7 +19,7 @@ public final class MemoryNet implements NetBackend {
     private int failure;
     private long offloadsInUse;
 
-    /** Lets a frame arrive, header included. */
+    /** Queues an incoming frame, including its header. */
     public synchronized void arrive(byte[] frame) {
         arriving.add(frame);
         readable.signal();
@@ -39,18 +39,18 @@ public final class MemoryNet implements NetBackend {
         sent.clear();
     }
 
-    /** Loses the frames that wait. */
+    /** Drops the queued incoming frames. */
     public synchronized void forgetWaiting() {
         arriving.clear();
     }
 
-    /** How many frames it takes from now on. */
+    /** Sets how many more frames the backend accepts. */
     public synchronized void setRoom(int frames) {
         room = frames;
         writable.signal();
     }
 
-    /** Fails with that error number, or not if it is 0. */
+    /** Makes calls fail with this errno, or succeed if it is 0. */
     public synchronized void failWith(int errno) {
         failure = errno;
     }
@@ -124,7 +124,7 @@ public final class MemoryNet implements NetBackend {
         return frame.length;
     }
 
-    /** As strict as a tap, which would refuse the frame, or work on what is not there. */
+    /** Rejects headers that would make a TAP interface refuse the frame or access data outside it. */
     private void checkHeader(long address, int frameBytes) {
         UnsafeBuffer header = new UnsafeBuffer(address, HEADER_BYTES);
         int flags = header.getByte(0);

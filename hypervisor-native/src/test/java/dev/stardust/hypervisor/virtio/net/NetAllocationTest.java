@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 class NetAllocationTest {
     private static final int FRAMES = 20_000;
 
-    /** A frame out, and the same one in again, spread over two buffers. */
+    /** Sends a frame and receives it again, split across two buffers. */
     private static void exchange(TestGuest guest) {
         guest.submit(NetDevice.TRANSMIT, 0);
         guest.offer(NetDevice.RECEIVE, 0);
@@ -55,7 +55,7 @@ class NetAllocationTest {
                 long allocated = threads.getCurrentThreadAllocatedBytes() - before;
                 assertEquals((2 * FRAMES) & 0xffff, guest.usedIndex(NetDevice.TRANSMIT));
                 assertEquals((2 * 2 * FRAMES) & 0xffff, guest.usedIndex(NetDevice.RECEIVE));
-                // What is left is the measuring itself and a rare class that is loaded late.
+                // The tolerance covers the measurement itself and late class loading.
                 assertTrue(allocated < FRAMES, allocated + " bytes for " + FRAMES + " frames out and in");
             }
         }

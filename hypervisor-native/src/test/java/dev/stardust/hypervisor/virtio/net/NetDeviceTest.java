@@ -58,7 +58,7 @@ class NetDeviceTest {
         guest = new TestGuest(device, memory).start(features);
     }
 
-    /** A header of zeros and a frame of anything. */
+    /** Returns a zero header followed by a random frame. */
     private static byte[] frame(int bytes) {
         byte[] frame = new byte[HEADER + bytes];
         new Random(bytes).nextBytes(frame);
@@ -203,7 +203,9 @@ class NetDeviceTest {
         assertEquals(62, guest.usedLength(RECEIVE, 0));
     }
 
-    /** Filling the first buffer cuts the second, which lies in the descriptor that was counted before. */
+    /**
+     * The first buffer overlaps the second one's descriptor, so filling it shrinks a buffer that was already counted.
+     */
     @Test
     void buffersThatShrinkWhileTheyAreFilledAreAFault() {
         long second = TestGuest.descriptors(RECEIVE) + 16;
@@ -258,7 +260,7 @@ class NetDeviceTest {
         byte[] large = frame(100);
         large[NetHeader.GSO_TYPE_OFFSET] = NetHeader.GSO_TCPV4;
         byte[] checked = frame(100);
-        checked[0] = 2; // the host found its checksum right
+        checked[0] = 2; // the host has verified the checksum
         offerBuffer(0, 2048);
         for (byte[] frame : List.of(partial, large, checked)) {
             net.arrive(frame);

@@ -65,7 +65,7 @@ class NetHeaderTest {
         assertEquals(9000, u16(header, NetHeader.HDR_LEN_OFFSET));
     }
 
-    /** Whatever the driver wrote, what the host gets is sound. */
+    /** The host receives only valid headers, whatever the driver wrote. */
     @Property(tries = 20_000, seed = "1")
     void anyHeaderIsMadeSoundOrRefused(
             @ForAll @Size(12) byte[] bytes,

@@ -48,7 +48,7 @@ final class NetNamespace implements AutoCloseable {
         }
     }
 
-    /** Runs a program in the namespace, where the thread is that starts it; returns what it said. */
+    /** Runs a program from the namespace's thread, and thus in the namespace. Returns its output. */
     String run(String command) {
         return call(() -> {
             Process process = new ProcessBuilder(command.split(" "))

@@ -44,7 +44,7 @@ class PasstBackendTest {
             assertEquals(bytes.length, Libc.C.write(other, Libc.address(buffer), bytes.length));
         }
 
-        /** What the backend reads: a frame without its header of zeros, or the result that is none. */
+        /** Returns the next frame without its zero header, or the backend's result code if there is no frame. */
         Object read() {
             int read = backend.read(Libc.address(buffer), NetBackend.MAX_BYTES + 1);
             if (read <= 0) {
@@ -67,7 +67,7 @@ class PasstBackendTest {
             return backend.write(Libc.address(vectors), 3);
         }
 
-        /** Everything that has come until now. */
+        /** Returns all bytes received so far. */
         byte[] drain() {
             byte[] bytes = new byte[1 << 20];
             ByteBuffer into = ByteBuffer.allocateDirect(bytes.length);
@@ -97,7 +97,7 @@ class PasstBackendTest {
                 .array();
     }
 
-    /** Frames come whole and in order however the stream is cut. */
+    /** Frames arrive whole and in order, wherever the stream is split. */
     @Property(tries = 100, seed = "1")
     void framesAreFoundInAStreamThatIsCutAnywhere(@ForAll long seed) throws IOException {
         Random random = new Random(seed);

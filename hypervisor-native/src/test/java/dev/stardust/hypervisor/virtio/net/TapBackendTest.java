@@ -69,7 +69,7 @@ class TapBackendTest {
             guest.awaitUsed(NetDevice.TRANSMIT, used + 1);
         }
 
-        /** Waits for so many frames and gives their buffers back. */
+        /** Waits for {@code count} frames and returns their buffers to the device. */
         List<byte[]> receive(int count) throws InterruptedException {
             long start = System.nanoTime();
             while (guest.usedIndex(NetDevice.RECEIVE) - taken < count && System.nanoTime() - start < DEADLINE_NS) {

@@ -92,7 +92,7 @@ class RngDeviceTest {
         }
     }
 
-    /** As when somebody cut the base file of a machine: the kernel, which writes there, refuses. */
+    /** Simulates a truncated base file, which makes the kernel's write to guest memory fail. */
     @Test
     void memoryThatCannotBeWrittenStopsTheDeviceAndNotTheProcess(@TempDir Path dir) throws IOException {
         Path base = dir.resolve("base");

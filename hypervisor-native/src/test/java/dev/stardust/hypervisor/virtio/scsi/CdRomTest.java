@@ -30,7 +30,7 @@ class CdRomTest {
         guest.close();
     }
 
-    /** Sends a command and expects it to bring exactly these bytes. */
+    /** Sends a command and asserts that it returns exactly these bytes. */
     private void assertBrings(String expected, String cdb) {
         assertEquals(Sense.NONE, guest.command(cdb, ROOM), cdb);
         byte[] bytes = ScsiGuest.hex(expected);

@@ -65,7 +65,7 @@ public final class HostileCd implements HostileSubject {
         return header;
     }
 
-    /** The first command is told of the reset, the second is served. */
+    /** The first command reports the reset, and the second succeeds. */
     @Override
     public void expectService(TestGuest guest, GuestMemory memory) {
         for (int status : new int[] {2, 0}) {

@@ -30,7 +30,7 @@ final class ScsiGuest implements AutoCloseable {
         driver = new TestGuest(device, memory);
     }
 
-    /** Started, and told of its power-on. */
+    /** Starts the driver and consumes the power-on unit attention. */
     ScsiGuest started() {
         driver.start();
         if (command("00", 0) != Sense.POWER_ON_OR_RESET) {

@@ -31,7 +31,7 @@ final class GuestStream {
         this.window = window;
     }
 
-    /** Asks the host for a connection, which it gives. */
+    /** Connects to a host port and expects the host to accept. */
     static GuestStream connect(VsockGuest guest, int guestPort, int hostPort, int window) {
         GuestStream stream = new GuestStream(guest, guestPort, hostPort, window);
         stream.send(PacketHeader.REQUEST, 0, new byte[0]);
@@ -59,7 +59,7 @@ final class GuestStream {
         told = taken;
     }
 
-    /** Sends as much as the host has room for; returns how much. */
+    /** Sends as many bytes as the host's credit allows, and returns the count. */
     int write(byte[] bytes, int offset) {
         int credit = hostWindow - (sent - hostTaken);
         int length = Math.min(Math.min(credit, bytes.length - offset), 64 << 10);
@@ -70,7 +70,7 @@ final class GuestStream {
         return Math.max(0, length);
     }
 
-    /** Sends all of it, taking packets meanwhile. */
+    /** Sends all bytes, processing incoming packets meanwhile. */
     void writeAll(byte[] bytes) {
         int done = 0;
         while (done < bytes.length) {
@@ -83,19 +83,19 @@ final class GuestStream {
         }
     }
 
-    /** Waits for one packet and takes it. */
+    /** Waits for one packet and processes it. */
     TestPacket pump() {
         TestPacket packet = guest.next();
         while (packet.dstPort() != guestPort
                 && (packet.op() == PacketHeader.RST || packet.op() == PacketHeader.CREDIT_UPDATE)) {
-            // Late news of another connection.
+            // A late packet of another connection.
             packet = guest.next();
         }
         note(packet);
         return packet;
     }
 
-    /** Takes a packet of this connection. */
+    /** Processes a packet of this connection. */
     void note(TestPacket packet) {
         assertEquals(hostPort, packet.srcPort(), packet::toString);
         assertEquals(guestPort, packet.dstPort(), packet::toString);
@@ -130,7 +130,7 @@ final class GuestStream {
         return reset;
     }
 
-    /** Takes packets until so much was received. */
+    /** Processes packets until this many bytes have been received. */
     void awaitReceived(int bytes) {
         while (received.size() < bytes) {
             pump();

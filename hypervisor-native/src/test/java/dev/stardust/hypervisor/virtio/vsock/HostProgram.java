@@ -33,7 +33,7 @@ final class HostProgram implements AutoCloseable {
         return new HostProgram(SocketChannel.open(UnixDomainSocketAddress.of(path)));
     }
 
-    /** Connects to a port of the guest as far as saying so. */
+    /** Connects and sends the CONNECT line for a guest port, without waiting for the reply. */
     static HostProgram ask(Path path, int port) throws IOException {
         HostProgram program = connect(path);
         program.write("CONNECT " + port + "\n");
@@ -51,7 +51,7 @@ final class HostProgram implements AutoCloseable {
         }
     }
 
-    /** Reads exactly so many bytes, fewer at the end. */
+    /** Reads exactly {@code length} bytes, or fewer at the end of the stream. */
     byte[] read(int length) throws IOException {
         ByteBuffer buffer = ByteBuffer.allocate(length);
         while (buffer.hasRemaining() && channel.read(buffer) >= 0) {}
@@ -62,7 +62,7 @@ final class HostProgram implements AutoCloseable {
         return new String(read(length), StandardCharsets.US_ASCII);
     }
 
-    /** Whether the other side has ended and all was read. */
+    /** Returns whether the end of the stream is reached. */
     boolean atEnd() throws IOException {
         return read(1).length == 0;
     }
@@ -71,7 +71,7 @@ final class HostProgram implements AutoCloseable {
         channel.shutdownOutput();
     }
 
-    /** Sends back what comes, until the end, on a thread of its own. */
+    /** Starts a thread that echoes all data until the end of the stream. */
     Thread echo(int bufferBytes) {
         Thread thread = new Thread(() -> {
             ByteBuffer buffer = ByteBuffer.allocate(bufferBytes);

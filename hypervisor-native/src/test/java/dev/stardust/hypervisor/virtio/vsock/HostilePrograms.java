@@ -15,7 +15,7 @@ import java.util.Random;
 
 /** Simulates non-blocking host programs that connect and disconnect at random, using their own socket directory. */
 final class HostilePrograms implements AutoCloseable {
-    /** The port of the host at which one listens. */
+    /** The host port on which a program listens. */
     static final int PORT = 1;
 
     private static final int MOST = 20;
@@ -30,12 +30,12 @@ final class HostilePrograms implements AutoCloseable {
         server.configureBlocking(false);
     }
 
-    /** Where a device has to listen for them. */
+    /** Returns the path on which the device must listen. */
     Path socket() {
         return socket;
     }
 
-    /** One of them does something, such as connecting to one of the guest's first ports. */
+    /** Performs a random action with one program, such as connecting to one of the guest's first ports. */
     void act(int guestPorts, Random random) throws IOException {
         int which = random.nextInt(4);
         if (which == 0 && programs.size() < MOST) {
@@ -54,7 +54,7 @@ final class HostilePrograms implements AutoCloseable {
         }
     }
 
-    /** One more connects to the device and says that line. */
+    /** Connects another program to the device and sends the line. */
     SocketChannel connect(String line) throws IOException {
         SocketChannel program = SocketChannel.open(UnixDomainSocketAddress.of(socket));
         program.configureBlocking(false);
@@ -63,7 +63,7 @@ final class HostilePrograms implements AutoCloseable {
         return program;
     }
 
-    /** The one that listens takes a connection; null if there is none. */
+    /** Accepts a connection on the listening socket. Returns null if none is pending. */
     SocketChannel accept() throws IOException {
         SocketChannel program = server.accept();
         if (program != null) {
@@ -82,7 +82,7 @@ final class HostilePrograms implements AutoCloseable {
         }
     }
 
-    /** All of them end, also those that the device has connected and nobody has seen yet. */
+    /** Closes all connections, including those from the device that have not been accepted yet. */
     void endAll() throws IOException {
         while (accept() != null) {}
         for (SocketChannel program : programs) {
@@ -91,7 +91,7 @@ final class HostilePrograms implements AutoCloseable {
         programs.clear();
     }
 
-    /** Exactly this must wait for a program. */
+    /** Asserts that exactly this text is pending for a program. */
     static void expectReceived(SocketChannel program, String text) throws IOException {
         HostileSubject.expect(program != null, "the program that listens was not connected to");
         ByteBuffer received = ByteBuffer.allocate(100);

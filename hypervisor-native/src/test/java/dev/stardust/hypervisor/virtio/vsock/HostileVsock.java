@@ -29,7 +29,7 @@ public final class HostileVsock implements HostileSubject {
     private static final int QUIET_TURNS = 4;
     private static final String TEXT = "text";
 
-    /** Those that make connections and use them are there more often than those that end them. */
+    /** Operations that open or use connections appear more often than those that close them. */
     private static final int[] OPERATIONS = {
         0,
         PacketHeader.REQUEST,
@@ -49,7 +49,7 @@ public final class HostileVsock implements HostileSubject {
     private final HostilePrograms programs;
     private final VsockDevice device;
 
-    /** The port of the host that the last program's connection was given; the next get the next ones. */
+    /** The host port assigned to the last program's connection. Later connections get the following ports. */
     private int lastHostPort = 1 << 30;
 
     /** Buffers offered for packets to the guest since the last reset. */
@@ -82,7 +82,7 @@ public final class HostileVsock implements HostileSubject {
         }
     }
 
-    /** Most are of the guest, to the host, of streams between ports that may be connected. */
+    /** Adds a packet, usually a stream packet from the guest to the host between ports that may be connected. */
     private void putPacket(TestChain chain, Random random) {
         int bytes = random.nextBoolean() ? 0 : random.nextInt(5000);
         byte[] packet = new TestPacket(
@@ -123,7 +123,7 @@ public final class HostileVsock implements HostileSubject {
         }
     }
 
-    /** A connection to the program that listens and bytes for it, then one of a program. */
+    /** Tests a guest connection with data to the listening program, and then a connection from a host program. */
     @Override
     public void expectService(TestGuest guest, GuestMemory memory) throws IOException {
         programs.endAll();
@@ -135,14 +135,14 @@ public final class HostileVsock implements HostileSubject {
 
         refuseThoseThatEnded(guest, memory);
         SocketChannel program = programs.connect("CONNECT " + SERVICE_PORT + "\n");
-        guest.serve(VsockDevice.RECEIVE_QUEUE); // accepts; what it said is heard next
+        guest.serve(VsockDevice.RECEIVE_QUEUE); // accepts; the CONNECT line is read next
         expectPacket(guest, memory, PacketHeader.REQUEST);
         lastHostPort = (int) memory.getU32(ANSWER + SRC_PORT_AT);
         send(guest, memory, PacketHeader.RESPONSE, SERVICE_PORT, lastHostPort, "");
         HostilePrograms.expectReceived(program, "OK " + lastHostPort + "\n");
     }
 
-    /** Programs that connected before they ended are still heard. */
+    /** Refuses the pending requests of programs that connected and have since closed. */
     private void refuseThoseThatEnded(TestGuest guest, GuestMemory memory) {
         int quiet = 0;
         while (quiet < QUIET_TURNS) {

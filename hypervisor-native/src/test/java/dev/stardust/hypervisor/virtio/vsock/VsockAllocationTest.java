@@ -49,7 +49,7 @@ class VsockAllocationTest {
             }
             long allocated = threads.getCurrentThreadAllocatedBytes() - before;
             assertEquals(2L * ROUNDS * BYTES, device.metrics().counters().get("to.guest.bytes"));
-            // What is left is the measuring itself and a rare class that is loaded late.
+            // The tolerance covers the measurement itself and late class loading.
             assertTrue(allocated < ROUNDS, allocated + " bytes for " + ROUNDS + " round trips");
             Libc.C.close(program);
         } finally {
@@ -65,7 +65,7 @@ class VsockAllocationTest {
         send(queues.get(1), TestPacket.HEADER + BYTES);
         check(UnixSocket.receive(program, scratch.address(), BYTES));
         check(UnixSocket.send(program, scratch.address(), BYTES));
-        // A packet without payload tells of room.
+        // A packet without payload is a credit update.
         while (receive(queues.get(0)) == TestPacket.HEADER) {}
     }
 

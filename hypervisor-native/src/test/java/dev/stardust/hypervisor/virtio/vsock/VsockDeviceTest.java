@@ -99,7 +99,7 @@ class VsockDeviceTest {
         for (String line : new String[] {"HELLO 52\n", "CONNECT x\n", "CONNECT \n", "CONNECT 4294967296\n"}) {
             try (HostProgram program = HostProgram.connect(socket)) {
                 program.write(line);
-                // With bytes left unread at the other side the end comes as a reset.
+                // If the peer closes with unread data, this side sees a connection reset.
                 assertTrue(endsOrFails(program), line);
             }
         }
@@ -164,7 +164,7 @@ class VsockDeviceTest {
                     assertArrayEquals(Arrays.copyOf(bytes, length), stream.received());
                     stream.send(PacketHeader.SHUTDOWN, PacketHeader.NO_SEND, new byte[0]);
                     echo.join();
-                    // Both ends have ended by now, one after the other.
+                    // Both directions are shut down by now, one after the other.
                     while (stream.hostEnded() != PacketHeader.NEITHER) {
                         stream.pump();
                     }
@@ -183,7 +183,7 @@ class VsockDeviceTest {
             for (int written = 1; written > 0; sent += written) {
                 written = slow.write(bytes, sent);
                 if (written == 0) {
-                    // Nothing else may come but what tells of room.
+                    // Only credit updates may arrive.
                     TestPacket packet = poll(200);
                     if (packet != null) {
                         slow.note(packet);
@@ -337,7 +337,7 @@ class VsockDeviceTest {
             program.write("last words");
             program.close();
             stream.awaitReceived(10);
-            // The end of its words may be seen, and told, before its death is.
+            // The device may report the end of the program's data before it reports the disconnect.
             while (stream.hostEnded() != PacketHeader.NEITHER) {
                 stream.pump();
             }
@@ -515,7 +515,7 @@ class VsockDeviceTest {
                 try (VsockGuest restored = guest.restored(there);
                         HostProgram late = HostProgram.ask(there, PORT)) {
                     VsockGuest.awaitTrue("the reset event", restored::takeEvent);
-                    // What the guest had not fetched when it was saved comes first.
+                    // Packets that the guest had not read before the save come first.
                     TestPacket packet = restored.next();
                     while (packet.dstPort() == 1000) {
                         packet = restored.next();

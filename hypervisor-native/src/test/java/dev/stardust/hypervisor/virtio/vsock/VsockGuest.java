@@ -63,7 +63,7 @@ final class VsockGuest implements AutoCloseable {
         return started;
     }
 
-    /** The guest goes on in another machine: same memory contents, same driver, another device. */
+    /** Restores the guest in another machine, with the same memory contents and driver but a new device. */
     VsockGuest restored(Path socket) {
         guest.transport().pause();
         byte[] state = guest.transport().save();
@@ -119,7 +119,7 @@ final class VsockGuest implements AutoCloseable {
         }
         int head = receive.usedHead();
         byte[] bytes = new byte[receive.usedLength()];
-        // Heads go around in the queue, buffers in their own circle: the head's descriptor tells where it is.
+        // Heads and buffers rotate independently, so read the buffer's address from the head's descriptor.
         long at = memory.getU64(RINGS + head * 16L);
         memory.read(at, bytes);
         receive.take();
@@ -136,7 +136,7 @@ final class VsockGuest implements AutoCloseable {
         return await("a packet", this::poll);
     }
 
-    /** The next packet, which is of that kind. */
+    /** Returns the next packet and asserts its operation. */
     TestPacket expect(int op) {
         TestPacket packet = next();
         assertEquals(op, packet.op(), packet::toString);

@@ -170,7 +170,7 @@ class VsockQueuesTest {
         }
     }
 
-    /** The guest's answer to a host program, or whatever it sends to that program's port. */
+    /** Sends a packet from the guest to the port of a host program's request. */
     private void answer(int op, int flags, TestPacket request) {
         int guestPort = request.dstPort();
         int hostPort = request.srcPort();
@@ -181,7 +181,9 @@ class VsockQueuesTest {
         queues.get(TRANSMIT).take();
     }
 
-    /** A connection that a host program gave up while the guest was thinking: the guest is about to be told. */
+    /**
+     * Returns a request whose host program disconnected before the guest replied. The guest has not been notified yet.
+     */
     private TestPacket givenUp() throws Exception {
         HostProgram program = HostProgram.ask(dir.resolve("v"), 5);
         queues.get(RECEIVE).serve();
@@ -217,7 +219,7 @@ class VsockQueuesTest {
         queues.get(RECEIVE).serve();
         TestPacket request = receive(100);
         program.close();
-        // The device has not looked at the socket since.
+        // The device has not polled the socket since.
         answer(PacketHeader.RESPONSE, 0, request);
         assertEquals(PacketHeader.RST, receive(100).op());
         assertEquals(0, device.connections());
@@ -235,7 +237,7 @@ class VsockQueuesTest {
         }
     }
 
-    /** Accepting them all at once would keep the worker from others. */
+    /** Accepting all connections at once would starve the worker's other devices. */
     @Test
     void hostProgramsBeyondTheFirstFewAreAcceptedInTheNextTurn() throws Exception {
         List<HostProgram> programs = new ArrayList<>();
