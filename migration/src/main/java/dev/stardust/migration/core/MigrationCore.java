@@ -9,7 +9,8 @@ import java.util.Optional;
 
 /**
  * The base class of the source and target state machines of a live migration. It keeps at most one transaction and one
- * read in flight, and retries each until it gets a response. Only the result of the latest worker command counts.
+ * read of the cluster state in flight, and retries each until it gets a response. It ignores responses to all but its
+ * latest command to the worker process.
  *
  * <p>{@link #on} takes an event and returns the effects to execute. The class does no I/O, reads no clock and is not
  * thread-safe.

@@ -20,7 +20,7 @@ import picocli.CommandLine.Spec;
         name = "bundle",
         mixinStandardHelpOptions = true,
         description = {
-            "Inspect and verify bundles, and create signing keys.",
+            "Inspect and verify .smolmachine bundles, and create signing keys.",
             "A bundle is a .smolmachine file written by 'stardust pack'. These commands need no node."
         },
         footer = "stardust bundle inspect web.smolmachine",
@@ -38,7 +38,7 @@ final class BundleCommand {
                         + " trusted-signers in the data directory).")
         private Path signers;
 
-        @Parameters(paramLabel = "FILE", description = "Path or URL of the bundle.")
+        @Parameters(paramLabel = "FILE", description = "Path or URL of the .smolmachine bundle.")
         private String file;
 
         @Spec
@@ -71,7 +71,7 @@ final class BundleCommand {
     @Command(
             name = "inspect",
             mixinStandardHelpOptions = true,
-            description = "Show the VM in a bundle and who signed it.",
+            description = "Show the VM in a .smolmachine bundle and who signed it.",
             footer = "stardust bundle inspect web.smolmachine")
     static final class Inspect extends BundleReader {
         @Option(names = "--json", description = "Print the VM's full configuration as JSON.")
@@ -105,7 +105,7 @@ final class BundleCommand {
             name = "verify",
             mixinStandardHelpOptions = true,
             description = {
-                "Check a bundle's integrity and signature.",
+                "Check the integrity and signature of a .smolmachine bundle.",
                 "Reads the whole file. Exits with code 0 if it is intact and signed by a trusted key, else"
                         + " with code 6."
             },
@@ -125,7 +125,7 @@ final class BundleCommand {
             name = "keygen",
             mixinStandardHelpOptions = true,
             description = {
-                "Create a key pair for signing bundles.",
+                "Create a key pair for signing .smolmachine bundles.",
                 "Keep FILE private. Give FILE.pub to everyone who should trust your bundles."
             },
             footer = "stardust bundle keygen --name release release.key")

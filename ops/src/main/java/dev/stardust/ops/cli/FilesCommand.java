@@ -25,7 +25,7 @@ import picocli.CommandLine.Parameters;
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
         description = {
-            "Store and read file trees in a local chunk store.",
+            "Archive directories in a local deduplicating store.",
             "Each file is stored separately: small files are packed together, and identical data is"
                     + " stored once. A tree is an image of kind 'files', so 'image ls', 'stats', 'scrub', 'rm' and"
                     + " 'gc' also apply to it."
@@ -44,7 +44,7 @@ final class FilesCommand {
             name = "import",
             mixinStandardHelpOptions = true,
             description = {
-                "Import a directory or archive as a file tree.",
+                "Archive a directory or tar file in the local store, as individual files instead of a disk.",
                 "SOURCE is a directory, a tar archive (plain, gzip or zstd), an OCI image layout or the"
                         + " output of 'docker save'. Owners, modes, times, links, devices and extended attributes are"
                         + " preserved."
@@ -89,7 +89,7 @@ final class FilesCommand {
             name = "ls",
             mixinStandardHelpOptions = true,
             description = {
-                "List the files in a tree.",
+                "List the files in an archived directory.",
                 "The columns are type and mode, owner, group, size in bytes, modification time and path."
             },
             footer = "stardust files ls --store ./store site /css")
@@ -97,14 +97,14 @@ final class FilesCommand {
         private static final DateTimeFormatter TIME =
                 DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss").withZone(ZoneOffset.UTC);
 
-        @Parameters(index = "0", paramLabel = "NAME", description = "Name of the file tree image.")
+        @Parameters(index = "0", paramLabel = "NAME", description = "Name given to the directory by 'files import'.")
         private String name;
 
         @Parameters(
                 index = "1",
                 arity = "0..1",
                 paramLabel = "PATH",
-                description = "List only this file or directory (default: the whole tree).")
+                description = "List only this file or subdirectory (default: everything).")
         private String path;
 
         @Override
@@ -139,7 +139,7 @@ final class FilesCommand {
             name = "cat",
             mixinStandardHelpOptions = true,
             description = {
-                "Write a file from a tree to standard output.",
+                "Write one file of an archived directory to standard output.",
                 "With --hash, the file is looked up in all trees of the store."
             },
             footer = "stardust files cat --store ./store site /index.html")
@@ -151,10 +151,10 @@ final class FilesCommand {
                         "Find the file by its BLAKE3 hash instead of NAME and PATH. Works for files up to 16 KiB.")
         private String hash;
 
-        @Parameters(index = "0", arity = "0..1", paramLabel = "NAME", description = "Name of the file tree image.")
+        @Parameters(index = "0", arity = "0..1", paramLabel = "NAME", description = "Name given to the directory by 'files import'.")
         private String name;
 
-        @Parameters(index = "1", arity = "0..1", paramLabel = "PATH", description = "Path of the file in the tree.")
+        @Parameters(index = "1", arity = "0..1", paramLabel = "PATH", description = "Path of the file within the archived directory.")
         private String path;
 
         @Override
@@ -184,12 +184,12 @@ final class FilesCommand {
             name = "export",
             mixinStandardHelpOptions = true,
             description = {
-                "Export a file tree as a tar archive.",
+                "Export an archived directory as a tar file.",
                 "To restore all metadata, unpack it with 'tar --xattrs --xattrs-include=*'."
             },
             footer = "stardust files export --store ./store site site.tar")
     static final class Export extends StoreAction {
-        @Parameters(index = "0", paramLabel = "NAME", description = "Name of the file tree image.")
+        @Parameters(index = "0", paramLabel = "NAME", description = "Name given to the directory by 'files import'.")
         private String name;
 
         @Parameters(index = "1", paramLabel = "TAR", description = "Tar file to create, or - for standard output.")

@@ -19,7 +19,7 @@ final class SnapshotFileCommands {
     @Command(
             name = "export",
             mixinStandardHelpOptions = true,
-            description = "Save a snapshot as a bundle, like 'stardust pack'.",
+            description = "Save a VM snapshot as a .smolmachine bundle, like 'stardust pack'.",
             footer = "stardust snapshot export before-upgrade web.smolmachine")
     static final class Export extends PackAction {
         @Parameters(index = "0", paramLabel = "SNAPSHOT", description = "Name of the snapshot.")
@@ -38,7 +38,7 @@ final class SnapshotFileCommands {
             name = "import",
             mixinStandardHelpOptions = true,
             description = {
-                "Import a bundle as a snapshot.",
+                "Import a packed VM (a .smolmachine bundle) as a VM snapshot, without starting it.",
                 "Start VMs from the snapshot with 'stardust run --from' or 'stardust clone'."
             },
             footer = "stardust snapshot import --name golden web.smolmachine")
@@ -46,7 +46,7 @@ final class SnapshotFileCommands {
         @Mixin
         private BundleRun bundle;
 
-        @Parameters(paramLabel = "FILE", description = "Path or URL of the bundle.")
+        @Parameters(paramLabel = "FILE", description = "Path or URL of the .smolmachine bundle.")
         private String file;
 
         @Option(

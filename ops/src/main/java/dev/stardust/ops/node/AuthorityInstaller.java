@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Installs the cluster's certificate authority (CA) on a node. A new node obtains it with a join token, and an existing
- * member receives it from a {@link TlsSwitch}. Calls block.
+ * member receives it when the cluster turns TLS on ({@link TlsSwitch}). Calls block.
  */
 final class AuthorityInstaller {
     /** How long fencing is suspended for a planned loss of quorum. */

@@ -12,8 +12,8 @@ import java.util.stream.LongStream;
 
 /**
  * The seccomp filters of worker processes. They allow the system calls that the JVM, KVM, devices and disk files need.
- * A worker on the strictest filter cannot create processes or non-Unix sockets, signal other processes, or connect to
- * sockets, unless its VM uses vsock, passt or a host directory. {@code docs/internals/security.md} gives the reasons.
+ * A KVM worker cannot create processes or non-Unix sockets, or signal other processes. It may connect to Unix sockets
+ * only if its VM uses vsock, passt or a host directory. {@code docs/internals/security.md} gives the reasons.
  */
 final class WorkerSyscalls {
     /** Flags of clone(2): the one that every thread has, and the namespace flags, which are forbidden. */

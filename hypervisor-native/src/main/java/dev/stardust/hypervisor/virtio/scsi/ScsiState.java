@@ -41,9 +41,9 @@ record ScsiState(int cdbSize, int senseSize, int attention, long blocks) {
         return state;
     }
 
-    private static void require(boolean condition, String otherwise) {
+    private static void require(boolean condition, String reason) {
         if (!condition) {
-            throw new IllegalArgumentException("the saved state of a SCSI CD cannot be read: " + otherwise);
+            throw new IllegalArgumentException("the saved state of a SCSI CD cannot be read: " + reason);
         }
     }
 }
