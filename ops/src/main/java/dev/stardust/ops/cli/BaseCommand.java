@@ -17,7 +17,11 @@ import picocli.CommandLine.Parameters;
         footer = "stardust base ls",
         subcommands = {BaseCommand.Ls.class, BaseCommand.Remove.class})
 final class BaseCommand {
-    @Command(name = "ls", mixinStandardHelpOptions = true, description = "List bases (saved templates of running VMs).", footer = "stardust base ls")
+    @Command(
+            name = "ls",
+            mixinStandardHelpOptions = true,
+            description = "List bases (saved templates of running VMs).",
+            footer = "stardust base ls")
     static final class Ls extends ResultCommand<Base[]> {
         @Override
         Base[] fetch(ApiClient client) {
@@ -37,7 +41,10 @@ final class BaseCommand {
     @Command(
             name = "rm",
             mixinStandardHelpOptions = true,
-            description = {"Remove a base (a saved template of a running VM).", "VMs that were started from it keep running."},
+            description = {
+                "Remove a base (a saved template of a running VM).",
+                "VMs that were started from it keep running."
+            },
             footer = "stardust base rm warm")
     static final class Remove extends ResultCommand<Named> {
         @Parameters(paramLabel = "BASE", description = "Name of the base.")

@@ -151,10 +151,18 @@ final class FilesCommand {
                         "Find the file by its BLAKE3 hash instead of NAME and PATH. Works for files up to 16 KiB.")
         private String hash;
 
-        @Parameters(index = "0", arity = "0..1", paramLabel = "NAME", description = "Name given to the directory by 'files import'.")
+        @Parameters(
+                index = "0",
+                arity = "0..1",
+                paramLabel = "NAME",
+                description = "Name given to the directory by 'files import'.")
         private String name;
 
-        @Parameters(index = "1", arity = "0..1", paramLabel = "PATH", description = "Path of the file within the archived directory.")
+        @Parameters(
+                index = "1",
+                arity = "0..1",
+                paramLabel = "PATH",
+                description = "Path of the file within the archived directory.")
         private String path;
 
         @Override

@@ -108,7 +108,8 @@ final class MaintenanceCommands {
     static final class Prune extends ResultCommand<Upkeep.Freed> {
         @Option(
                 names = "--boots",
-                description = "Also delete cached boots (saved states of freshly booted VMs), which prevent the data of" + " removed images from being freed. The next start of each image is slower.")
+                description = "Also delete cached boots (saved states of freshly booted VMs), which prevent the data of"
+                        + " removed images from being freed. The next start of each image is slower.")
         private boolean boots;
 
         @Override

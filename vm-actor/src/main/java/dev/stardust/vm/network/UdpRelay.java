@@ -37,9 +37,8 @@ final class UdpRelay implements Closeable {
                 caller(packet.getSocketAddress())
                         .send(new DatagramPacket(packet.getData(), packet.getLength(), target));
             } catch (IOException e) {
-                HostPorts
-                        .backOff(); // The relay is closed or the guest is not listening. Dropping datagrams is
-                                    // acceptable.
+                // The relay is closed or the guest is not listening. Dropping datagrams is acceptable.
+                HostPorts.backOff();
             }
         }
         callers.values().forEach(DatagramSocket::close);

@@ -123,9 +123,9 @@ final class QemuCommand {
         if (boot.initrd() != null) {
             add("-initrd", boot.initrd().toString());
         } else if (!boot.modules().isEmpty()) {
-            BootLoader.requireTakesModules(boot
-                    .kernel()); // The check stops QEMU from treating modules as an initrd. Paths are relative, because
-                                // QEMU splits this value at a space.
+            // Without this check, QEMU would treat the modules as an initrd.
+            BootLoader.requireTakesModules(boot.kernel());
+            // The paths are relative, because QEMU splits this value at a space.
             add(
                     "-initrd",
                     boot.modules().stream()

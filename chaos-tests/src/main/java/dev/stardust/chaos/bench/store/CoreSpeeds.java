@@ -46,10 +46,8 @@ final class CoreSpeeds {
         row(table, "zero detection", this::zeros);
         row(table, "zstd " + ChunkCodec.DEFAULT_LEVEL + ", chunks of 32 KiB", this::compress);
         report.add(table);
-        if (sink == 0) {
-            throw new IllegalStateException(
-                    "the measured operations produced no result"); // Using the result also keeps the JIT from
-                                                                   // eliminating the work.
+        if (sink == 0) { // Using the result also keeps the JIT from eliminating the work.
+            throw new IllegalStateException("the measured operations produced no result");
         }
     }
 
