@@ -16,6 +16,9 @@ import org.agrona.DirectBuffer;
  * <p>Memory use is bounded: if the receiver does not poll, it holds at most three term buffers and one frame, and the
  * sender waits. Frames with a wrong token, checksum or layout are rejected and counted. A missing frame breaks the
  * stream.
+ *
+ * <p>Callers need their own timeout. If the sender is killed after it claimed a frame and before it wrote the header,
+ * Aeron cannot skip that frame, and the stream stays open without data.
  */
 public final class StreamReceiver implements AutoCloseable {
     private final StreamSession session;

@@ -1,5 +1,6 @@
 package dev.stardust.cluster.stream;
 
+import java.io.IOException;
 import java.nio.file.Path;
 import org.agrona.concurrent.UnsafeBuffer;
 
@@ -9,8 +10,11 @@ final class StreamChild {
 
     private StreamChild() {}
 
-    /** Arguments: driver directory, own endpoint, frame count, then the session's fields. */
-    public static void main(String[] args) throws InterruptedException {
+    /**
+     * Arguments: driver directory, own endpoint, frame count, then the session's fields. Sends the frames, and finishes
+     * the stream when standard input is closed.
+     */
+    public static void main(String[] args) throws IOException {
         StreamSession session = new StreamSession(
                 args[3],
                 Integer.parseInt(args[4]),
@@ -25,9 +29,7 @@ final class StreamChild {
                 payload.putInt(0, i);
                 sender.send(payload, 0, FRAME_BYTES, 30_000);
             }
-            if (frames == Integer.MAX_VALUE) {
-                return;
-            }
+            System.in.readAllBytes();
             System.out.println(sender.finish(30_000));
         }
     }

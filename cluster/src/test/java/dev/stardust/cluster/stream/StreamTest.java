@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@Timeout(120)
+@Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD) // The polling loops ignore interrupts.
 class StreamTest {
     private static final long WAIT_MS = 30_000;
     private static final FrameHandler IGNORE = (buffer, offset, length) -> true;
@@ -427,6 +427,7 @@ class StreamTest {
     void anotherProcessSharesTheDriver() throws Exception {
         try (StreamReceiver receiver = b.openReceiver()) {
             Process child = child(receiver.session(), 500);
+            child.getOutputStream().close();
             AtomicInteger next = new AtomicInteger();
             pollToEnd(receiver, (buffer, offset, length) -> {
                 assertEquals(next.getAndIncrement(), buffer.getInt(offset));
@@ -441,9 +442,9 @@ class StreamTest {
     }
 
     @Test
-    void aProcessKilledWhileItSendsIsAnErrorForTheReceiver() throws Exception {
+    void senderKilledBetweenFramesIsAnErrorForTheReceiver() throws Exception {
         try (StreamReceiver receiver = b.openReceiver()) {
-            Process child = child(receiver.session(), Integer.MAX_VALUE);
+            Process child = child(receiver.session(), 100);
             AtomicInteger taken = new AtomicInteger();
             while (taken.get() < 100) {
                 receiver.poll(counting(taken), 8);
