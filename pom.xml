@@ -36,6 +36,8 @@
     <vmm.tests.jvm>${java.home}/bin/java</vmm.tests.jvm>
     <vmm.tests.jvms>1</vmm.tests.jvms>
     <!-- Set to one retry where guests are emulated, because those occasionally hang or are late. -->
+    <!-- Processes and guests can be late beside the second lane. The summary names each test that needed its retry. -->
+    <surefire.rerunFailingTestsCount>1</surefire.rerunFailingTestsCount>
     <vmm.tests.reruns>0</vmm.tests.reruns>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <aeron.version>1.51.0</aeron.version>

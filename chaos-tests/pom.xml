@@ -43,8 +43,6 @@
               <excludedGroups>alone,linux,linux-portable,${excludedGroups}</excludedGroups>
               <!-- The same on every host, and the long DemoTest starts early. -->
               <runOrder>alphabetical</runOrder>
-              <!-- Some have emulated guests on any host, the demo six. -->
-              <rerunFailingTestsCount>1</rerunFailingTestsCount>
             </configuration>
           </execution>
           <execution>
@@ -56,7 +54,6 @@
             <phase>test</phase>
             <configuration>
               <forkCount>1</forkCount>
-              <rerunFailingTestsCount>1</rerunFailingTestsCount>
               <skip>${alone.tests.none}</skip>
               <groups>alone</groups>
               <reportsDirectory>${project.build.directory}/surefire-reports/alone</reportsDirectory>
@@ -73,6 +70,7 @@
               <forkCount>1</forkCount>
               <skip>${linux.tests.none}</skip>
               <groups>linux</groups>
+              <rerunFailingTestsCount>0</rerunFailingTestsCount>
               <reportsDirectory>${project.build.directory}/surefire-reports/linux</reportsDirectory>
             </configuration>
           </execution>
@@ -85,7 +83,6 @@
             <phase>test</phase>
             <configuration>
               <skip>${linux.tests.none}</skip>
-              <rerunFailingTestsCount>1</rerunFailingTestsCount>
               <forkCount>1</forkCount>
               <groups>linux-portable</groups>
               <reportsDirectory>${project.build.directory}/surefire-reports/linux-portable</reportsDirectory>

@@ -10,8 +10,6 @@
 
   <properties>
     <test.jvms>2</test.jvms>
-    <!-- Emulated guests can be late beside the second lane. The summary names each test that needed its retry. -->
-    <surefire.rerunFailingTestsCount>1</surefire.rerunFailingTestsCount>
     <vmm.tests.none>false</vmm.tests.none>
   </properties>
 

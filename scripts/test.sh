@@ -57,6 +57,7 @@ test_all() {
   test_beside >"$log" 2>&1 &
   lane=$!
   if [ -z "$soak" ]; then
+    maven+=(-Dsurefire.timeout=1800) # A test that hangs fails the run instead of blocking it.
     when_idle "$root/scripts/lint.sh" >"$lint_log" 2>&1 &
     lint=$!
   fi

@@ -12,8 +12,6 @@
     <vmm.tests.none>false</vmm.tests.none>
     <!-- Its longest test waits for networks to come and go. -->
     <test.jvms>2</test.jvms>
-    <!-- Emulated guests can be late beside the second lane. The summary names each test that needed its retry. -->
-    <surefire.rerunFailingTestsCount>1</surefire.rerunFailingTestsCount>
   </properties>
 
   <dependencies>
