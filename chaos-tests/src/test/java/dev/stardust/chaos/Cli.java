@@ -181,7 +181,7 @@ public final class Cli {
     }
 
     /** Returns the project's root. Tests run in the directory of their module. */
-    static Path home() {
+    public static Path home() {
         return Path.of("").toAbsolutePath().getParent();
     }
 }

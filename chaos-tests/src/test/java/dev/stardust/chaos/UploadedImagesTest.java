@@ -102,6 +102,7 @@ class UploadedImagesTest {
 
     @Test
     void interruptedUploadResumesWhenTheCommandIsRepeated() throws Exception {
+        List<Path> earlier = uploads(); // The upload of a file is kept after a failed import, for the next attempt.
         Path disk = disk("disk.raw", 128);
         ProcessBuilder typed =
                 new ProcessBuilder(Cli.command(List.of(), "image", "import", disk.toString(), "--name", "cut"));
@@ -120,11 +121,12 @@ class UploadedImagesTest {
         JsonNode image = inspect("cut");
         assertEquals(sha256(disk), image.path("sha256").asText());
         assertEquals("disk.raw", image.path("source").asText());
-        assertEquals(List.of(), uploads(), "the upload must be deleted after the import");
+        assertEquals(earlier, uploads(), "the upload must be deleted after the import");
     }
 
     @Test
     void standardInputAndDirectoriesAreUploaded() throws Exception {
+        List<Path> earlier = uploads();
         Path raw = disk("small.raw", 4);
         Path packed = folder.resolve("small.qcow2");
         External.run(60, List.of("qemu-img", "convert", "-O", "qcow2", raw.toString(), packed.toString()));
@@ -137,7 +139,7 @@ class UploadedImagesTest {
         somebodys(tree.getParent());
         Answer imported = cli.run("image", "import", tree.toString()).ok();
         assertTrue(imported.out().startsWith("tree-1-0: "), imported::toString);
-        assertEquals(List.of(), uploads());
+        assertEquals(earlier, uploads());
 
         Path page = somebodys(Files.writeString(folder.resolve("debian.qcow2"), "<!DOCTYPE html><p>Not found"));
         cli.run("image", "import", page.toString())

@@ -66,6 +66,8 @@ class UploadTest {
                     offsets.add((long) at);
                     if (offsets.size() == breaksAt) {
                         restart();
+                        // No response: a connection that arrives while the JDK's server stops may never be closed.
+                        return new CompletableFuture<>();
                     }
                     return done(new State("id", at + call.body().length, ""));
                 })

@@ -23,7 +23,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ResolvedDevicesTest {
     private static final ResolvedSpec.Sizes SIZES = (manifest, bytes) -> manifest + "/" + bytes;
@@ -61,18 +61,20 @@ class ResolvedDevicesTest {
     }
 
     @ParameterizedTest
-    @ValueSource(
-            strings = {
-                "boot: bios",
-                "boot: bios, cd: disc, kernel: /k",
-                "boot: bios, cd: disc, args: quiet",
-                "isoEntry: '2'",
-                "isoEntry: '2', cd: disc, boot: bios",
-                "isoEntry: '2', cd: disc, kernel: /k"
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '"',
+            value = {
+                "boot: bios | set 'cd'",
+                "boot: bios, cd: disc, kernel: /k | remove 'kernel'",
+                "boot: bios, cd: disc, args: quiet | remove 'args'",
+                "isoEntry: '2' | set 'cd'",
+                "isoEntry: '2', cd: disc, boot: bios | and 'boot: bios'",
+                "isoEntry: '2', cd: disc, kernel: /k | remove 'kernel'"
             })
-    void rejectsInvalidCdBootOptions(String fields) {
+    void rejectsInvalidCdBootOptions(String fields, String remedy) {
         SpecException refused = assertThrows(SpecException.class, () -> spec(fields));
-        assertTrue(refused.getMessage().contains("cd"), refused.getMessage());
+        assertTrue(refused.getMessage().contains(remedy), refused.getMessage());
     }
 
     @Test

@@ -1,10 +1,10 @@
-package dev.stardust.chaos;
+package dev.stardust.chaos.linux;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.chaos.linux.Pty;
+import dev.stardust.chaos.Cli;
 import dev.stardust.ops.build.CloudKernel;
 import java.io.IOException;
 import java.nio.file.Files;
