@@ -318,7 +318,7 @@ class UpkeepTest {
         assertGuestRuns("kept", "node-1");
         Member target = cluster.nodes().member("node-2");
         Path inTheWay = Files.createDirectories(target.data().resolve("records/kept/vm.json.new/in-the-way"));
-        operator.type("migrate kept --to node-2").refused(6, "was not moved");
+        operator.type("migrate kept --to node-2").refused(6, "was not moved (ABORTED): target host node-2 ");
         LocalCluster.await(
                 "the target has removed the VM's record and directory",
                 Operator.LIMIT_MS,

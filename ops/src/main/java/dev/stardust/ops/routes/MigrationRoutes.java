@@ -136,7 +136,9 @@ final class MigrationRoutes {
             Attempt attempt = new Attempt(UUID.randomUUID().toString(), vm, place.host(), target, place.epoch());
             return member.leader()
                     .decide("reserving capacity on " + toHost, replyTo -> new Move(attempt, why, terms, replyTo))
-                    .thenCompose(moving -> new ProgressPoller(member, attempt, picture.hostName(target), job).poll(0))
+                    .thenCompose(moving -> new ProgressPoller(
+                                    member, attempt, picture.hostName(place.host()), picture.hostName(target), job)
+                            .poll(0))
                     .thenApply(done -> {
                         member.keepers()
                                 .events()
@@ -153,7 +155,7 @@ final class MigrationRoutes {
     }
 
     /** Polls the progress of one migration until it finishes. */
-    private record ProgressPoller(Member member, Attempt attempt, String toName, Job job) {
+    private record ProgressPoller(Member member, Attempt attempt, String fromName, String toName, Job job) {
         /** Polls the source host. A source that is unreachable for a while does not fail the migration. */
         private CompletionStage<Migration> poll(int unanswered) {
             return member.hosts()
@@ -170,7 +172,7 @@ final class MigrationRoutes {
                         if (unanswered > UNANSWERED_LIMIT) {
                             throw new ClusterException(
                                     ErrorCode.TIMEOUT,
-                                    "the migration's source host " + attempt.source()
+                                    "the migration's source host " + fromName
                                             + " does not respond: when it is back, run 'stardust inspect "
                                             + attempt.vm() + "' to see where the VM is");
                         }
@@ -188,9 +190,12 @@ final class MigrationRoutes {
                 return Hosts.later(progress.last() ? FINAL_POLL_INTERVAL : POLL_INTERVAL, () -> poll(0));
             }
             if (!progress.outcome().equals(Effect.Outcome.MOVED.name())) {
+                // The migration protocol knows hosts only by their ids.
+                String cause =
+                        progress.detail().replace(attempt.source(), fromName).replace(attempt.target(), toName);
                 throw new ClusterException(
                         progress.outcome().equals(Effect.Outcome.LOST.name()) ? ErrorCode.INTERNAL : ErrorCode.REFUSED,
-                        "VM " + attempt.vm() + " was not moved (" + progress.outcome() + "): " + progress.detail());
+                        "VM " + attempt.vm() + " was not moved (" + progress.outcome() + "): " + cause);
             }
             return CompletableFuture.completedFuture(soFar);
         }
