@@ -1,6 +1,7 @@
 # `stardust test`; sourced by the launcher.
 
 modules="hypervisor-native cluster chunk-actor vm-actor migration scheduler ops chaos-tests"
+readonly LINUX_CLAIM="$root/target/linux-portable.started"
 
 run_tests() { # test or soak, arguments
   local only="" soak="" maven=(-B)
@@ -53,6 +54,7 @@ test_all() {
   local status=0 lane lint="" log="$root/target/linux-tests.log" lint_log="$root/target/lint.log"
   maven+=(-Dmaven.test.failure.ignore=true -Dalone.tests.none=true)
   mkdir -p "$root/target"
+  rm -rf "$LINUX_CLAIM"
   stage "a second lane of tests starts; its output is in ${log#"$root"/}"
   test_beside >"$log" 2>&1 &
   lane=$!
@@ -63,7 +65,7 @@ test_all() {
   fi
   [ "$vmm_place" != lab ] || maven+=(-Dvmm.tests.none=true)
   test_part unit || status=1
-  [ "$vmm_place" != lab ] || test_part linux-portable || status=1
+  test_linux_guests_once || status=1
   stage "waiting for the second lane"
   wait "$lane" || status=1
   grep -E '^stardust: |Tests run:|ERROR|FAIL|Flake' "$log" || true
@@ -87,7 +89,7 @@ when_idle() { # command...
   exec setsid --wait nice -n 19 sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec "$@"' sh "$@"
 }
 
-# The second lane, in a subshell: tests that may need a lab. Those with Linux guests follow in the shorter lane.
+# The second lane, in a subshell: tests that may need a lab.
 test_beside() {
   local status=0
   maven+=(-DtempDir=surefire-beside -Dordinary.tests.none=true -Dmaven.compiler.useIncrementalCompilation=false)
@@ -97,8 +99,14 @@ test_beside() {
   fi
   maven+=(-Dvmm.tests.none=true)
   test_part linux || status=1
-  [ "$vmm_place" = lab ] || test_part linux-portable || status=1
+  test_linux_guests_once || status=1
   return "$status"
+}
+
+# Runs the tests with Linux guests in the lane that gets here first.
+test_linux_guests_once() {
+  mkdir "$LINUX_CLAIM" 2>/dev/null || return 0
+  test_part linux-portable
 }
 
 # Some sandboxes bind-mount only /dev/ptmx, and the kernel then cannot find the devpts directory next to it.
