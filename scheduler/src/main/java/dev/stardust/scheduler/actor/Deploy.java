@@ -25,15 +25,15 @@ public record Deploy(String deployment, byte[] packedVms, DeployOptions options,
     }
 
     @Override
-    public RequestPlan plan(Picture picture) {
+    public WishPlan plan(Picture picture) {
         return plan(picture, newId());
     }
 
     @Override
-    public RequestPlan plan(Picture picture, String id) {
+    public WishPlan plan(Picture picture, String id) {
         DeploymentPlan plan = DeploymentPlan.of(picture, deployment, CompressedVmList.open(packedVms), options);
         Rollout rollout = plan.rollout(id);
-        return new RequestPlan(
+        return new WishPlan(
                 plan.changes().stream().map(VmChange::vm).collect(Collectors.toSet()),
                 plan.changes(),
                 plan.change(rollout),

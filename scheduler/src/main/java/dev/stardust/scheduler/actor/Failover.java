@@ -24,11 +24,11 @@ record Failover(long term, EventLog events, ActorRef<Scheduler.Decided> replyTo)
     }
 
     @Override
-    public RequestPlan plan(Picture picture) {
+    public WishPlan plan(Picture picture) {
         Change<List<FailoverPlan.Step>> change =
                 FailoverPlan.change(picture, FailoverPlan.of(picture, Instant.now()), term);
         // The plan locks no VMs, so that it does not wait for a deploy, which cannot succeed on a dead host anyway.
-        return new RequestPlan(Set.of(), List.of(), change, (catalog, hosts, progress) -> {
+        return new WishPlan(Set.of(), List.of(), change, (catalog, hosts, progress) -> {
             change.answer().forEach(step -> logHandOver(events, picture, step));
             return CompletableFuture.completedStage(null);
         });

@@ -55,7 +55,7 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
     }
 
     @Override
-    public RequestPlan plan(Picture picture) {
+    public WishPlan plan(Picture picture) {
         String name = attempt.vm();
         VmEntry vm = picture.vms().get(name);
         HostView target = HostView.of(picture).stream()
@@ -97,7 +97,7 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                         attempt.epoch() + 1,
                         "it was migrated from " + picture.hostName(attempt.source()) + ", "
                                 + (why == null ? "at a user's request" : why))));
-        return new RequestPlan(
+        return new WishPlan(
                 Set.of(name),
                 List.of(),
                 new Change<>(List.of(picture.unchanged(Kind.PLACEMENTS, name)), book, null),

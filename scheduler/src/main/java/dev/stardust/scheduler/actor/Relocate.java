@@ -55,7 +55,7 @@ record Relocate(
     }
 
     @Override
-    public RequestPlan plan(Picture picture) {
+    public WishPlan plan(Picture picture) {
         String vm = attempt.vm();
         if (!picture.isAt(vm, attempt.source(), attempt.epoch())
                 || picture.goingTo(vm).isPresent()) {
@@ -76,7 +76,7 @@ record Relocate(
         // VM.
         List<Compare> when =
                 List.of(picture.unchanged(Kind.PLACEMENTS, vm), picture.unchanged(Kind.DRAINS, attempt.source()));
-        return new RequestPlan(
+        return new WishPlan(
                 Set.of(vm),
                 List.of(),
                 new Change<>(when, Move.reserve(vm, reservation()), null),

@@ -44,7 +44,7 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
     private static final StopCause REMOVAL = new StopCause(StopCause.Kind.REQUEST, "it is being removed");
 
     @Override
-    public RequestPlan plan(Picture picture) {
+    public WishPlan plan(Picture picture) {
         Placement place = picture.placed(vm);
         VmEntry entry = picture.vms().get(vm);
         if (!force) {
@@ -52,7 +52,7 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
         }
         boolean alive = picture.stateOf(place.host()) == HostState.ALIVE;
         // The plan locks no VMs, so that a VM can be removed while its start hangs.
-        return new RequestPlan(
+        return new WishPlan(
                 Set.of(), List.of(), new Change<>(List.of(), List.of(), null), (catalog, hosts, progress) -> {
                     CompletionStage<Void> gone = alive
                             ? removeFromHost(hosts, place.host(), entry)

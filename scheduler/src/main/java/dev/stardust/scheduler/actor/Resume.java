@@ -22,13 +22,13 @@ record Resume(String deployment, String id, EventLog events, ActorRef<Scheduler.
     }
 
     @Override
-    public RequestPlan plan(Picture picture) {
+    public WishPlan plan(Picture picture) {
         RolloutEntry entry = picture.find(Kind.ROLLOUTS, deployment)
                 .filter(stored -> stored.active() && stored.id().equals(id))
                 .orElseThrow(() -> new ClusterException(ErrorCode.NOT_FOUND, "the deploy has already finished"));
         Rollout rollout = Rollout.resumed(picture, deployment, entry);
         if (rollout.isObsolete(picture)) {
-            return new RequestPlan(
+            return new WishPlan(
                     Set.of(),
                     List.of(),
                     rollout.finish(picture),
@@ -36,7 +36,7 @@ record Resume(String deployment, String id, EventLog events, ActorRef<Scheduler.
                             ErrorCode.CONFLICT,
                             "cannot resume the deploy: " + deployment + " was deployed again or removed")));
         }
-        return new RequestPlan(
+        return new WishPlan(
                 Set.of(), List.of(), new Change<>(List.of(), List.of(), null), (catalog, hosts, progress) -> {
                     events.add("deployment", deployment, "the leader is resuming the interrupted " + entry.note());
                     return new RolloutExecutor(catalog, hosts, rollout, progress)

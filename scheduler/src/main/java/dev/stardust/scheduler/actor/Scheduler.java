@@ -115,8 +115,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     private record Ended(Set<AutoRemovedVms.Ended> vms) implements Command {}
 
-    private record Planned(SchedulerRequest request, String id, RequestPlan plan, Throwable failure)
-            implements Command {}
+    private record Planned(SchedulerRequest request, String id, WishPlan plan, Throwable failure) implements Command {}
 
     private record ProgressUpdate(String id, Progress progress) implements Command {}
 
@@ -239,14 +238,14 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         return catalog.leaderTerm().isPresent() || catalog.isLeaderOlder();
     }
 
-    private CompletionStage<RequestPlan> decide(SchedulerRequest request, String id) {
+    private CompletionStage<WishPlan> decide(SchedulerRequest request, String id) {
         Set<String> taken = busy.values().stream().flatMap(Set::stream).collect(Collectors.toSet());
         return catalog.change("planning a request", picture -> {
             OptionalLong term = catalog.leaderTerm();
             if (!decides()) {
                 throw new IllegalStateException("this node is not the leader");
             }
-            RequestPlan plan = request.plan(picture, id);
+            WishPlan plan = request.plan(picture, id);
             plan.vms().stream()
                     .filter(vm -> taken.contains(vm) || isRollingOut(picture, vm))
                     .findFirst()

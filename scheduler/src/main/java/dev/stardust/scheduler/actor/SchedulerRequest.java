@@ -17,10 +17,10 @@ interface SchedulerRequest extends Scheduler.Command {
      *
      * @throws dev.stardust.cluster.protocol.ClusterException with the reason if the request is refused
      */
-    RequestPlan plan(Picture picture);
+    WishPlan plan(Picture picture);
 
     /** Like {@link #plan(Picture)}, for a request that stores its id in the cluster state. */
-    default RequestPlan plan(Picture picture, String id) {
+    default WishPlan plan(Picture picture, String id) {
         return plan(picture);
     }
 

@@ -13,14 +13,16 @@ import java.util.function.Consumer;
 /**
  * The plan for a scheduler request: a cluster state transaction, and the work that follows it.
  *
+ * <p>The name must stay, because it is part of the binary signature of public methods such as {@link Deploy#plan}.
+ *
  * @param vms the VMs to lock against other requests until the work is done
  * @param changes the change to each VM, for the user
  * @param change the transaction to commit first
  * @param work the work to do after the commit
  */
-record RequestPlan(Set<String> vms, List<VmChange> changes, Change<?> change, Work work) {
+record WishPlan(Set<String> vms, List<VmChange> changes, Change<?> change, Work work) {
     /** Returns the transaction, with the condition that the Raft term is still {@code term}. */
-    Change<RequestPlan> inTerm(long term) {
+    Change<WishPlan> inTerm(long term) {
         List<Compare> when = new ArrayList<>(change.when());
         when.add(new Compare.InTerm(term));
         return new Change<>(when, change.then(), this);
@@ -30,7 +32,7 @@ record RequestPlan(Set<String> vms, List<VmChange> changes, Change<?> change, Wo
      * Returns the transaction without a term condition. Used under an older leader, when each node plans its own
      * requests.
      */
-    Change<RequestPlan> inAnyTerm() {
+    Change<WishPlan> inAnyTerm() {
         return new Change<>(change.when(), change.then(), this);
     }
 
