@@ -3,6 +3,7 @@ package dev.stardust.chaos.soak;
 import static dev.stardust.chaos.ToolException.require;
 
 import dev.stardust.chaos.External;
+import dev.stardust.chaos.ToolException;
 import dev.stardust.hypervisor.libc.JvmOptions;
 import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
@@ -13,6 +14,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
@@ -39,6 +42,9 @@ final class JavaCompatibility {
             "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath";
     private static final String PROGRAM = "dev.stardust.ops.node.OperationsProgram";
     private static final int LIMIT_S = 600;
+    private static final Pattern SUMMARY = Pattern.compile("E: There is at least one incompatibility: (\\S+)");
+    private static final Pattern LOST_SUPERTYPE =
+            Pattern.compile("([\\w.$]+)(:SUPERCLASS_REMOVED|\\[\\1]:INTERFACE_REMOVED)");
 
     private final Version current;
     private final Path folder;
@@ -53,47 +59,80 @@ final class JavaCompatibility {
     void compareJars(Version older) throws IOException {
         List<String> oldJars = moduleJars(older);
         require(!oldJars.isEmpty(), "found no module jars on the class path of " + older.home());
-        External.run(
-                LIMIT_S,
-                List.of(
-                        jdkTool("java"),
-                        "-cp",
-                        fetchJapicmp(),
-                        "japicmp.JApiCmp",
-                        "--old",
-                        String.join(";", oldJars),
-                        "--new",
-                        String.join(";", moduleJars(current)),
-                        "--old-classpath",
-                        older.classPath(),
-                        "--new-classpath",
-                        current.classPath(),
-                        "--exclude",
-                        String.join(";", hiddenTypes(older)),
-                        "--ignore-missing-classes",
-                        "--only-incompatible",
-                        "--error-on-binary-incompatibility"));
-    }
-
-    /** Types that are public themselves but nested in a type that is not. No program can name them, yet japicmp would compare them. */
-    private static List<String> hiddenTypes(Version version) throws IOException {
         List<URL> urls = new ArrayList<>();
-        for (String jar : version.classPath().split(":")) {
+        for (String jar : older.classPath().split(":")) {
             urls.add(Path.of(jar).toUri().toURL());
         }
-        List<String> hidden = new ArrayList<>();
         try (URLClassLoader loader =
                 new URLClassLoader(urls.toArray(URL[]::new), ClassLoader.getPlatformClassLoader())) {
-            for (String jar : moduleJars(version)) {
-                for (String name : nestedTypes(jar)) {
-                    Class<?> type = Class.forName(name, false, loader);
-                    if (Modifier.isPublic(type.getModifiers()) && !isAccessible(type)) {
-                        hidden.add(name);
-                    }
+            try {
+                External.run(LIMIT_S, japicmp(older, hiddenTypes(oldJars, loader)));
+            } catch (ToolException e) {
+                if (!reportsOnlyHiddenSupertypes(e.getMessage(), loader)) {
+                    throw e;
                 }
             }
         } catch (ClassNotFoundException e) {
-            throw new IOException("cannot load " + e.getMessage() + " from " + version.home(), e);
+            throw new IOException("cannot load " + e.getMessage() + " from " + older.home(), e);
+        }
+    }
+
+    private List<String> japicmp(Version older, List<String> excluded) throws IOException {
+        return List.of(
+                jdkTool("java"),
+                "-cp",
+                fetchJapicmp(),
+                "japicmp.JApiCmp",
+                "--old",
+                String.join(";", moduleJars(older)),
+                "--new",
+                String.join(";", moduleJars(current)),
+                "--old-classpath",
+                older.classPath(),
+                "--new-classpath",
+                current.classPath(),
+                "--exclude",
+                String.join(";", excluded),
+                "--ignore-missing-classes",
+                "--only-incompatible",
+                "--error-on-binary-incompatibility");
+    }
+
+    /**
+     * Returns whether japicmp has failed only because public types have lost supertypes that no program can name. It
+     * reports the members and public supertypes that were inherited through them separately.
+     *
+     * @param older loads the older version's classes
+     */
+    static boolean reportsOnlyHiddenSupertypes(String report, ClassLoader older) throws ClassNotFoundException {
+        Matcher summary = SUMMARY.matcher(report);
+        if (!summary.find()) {
+            return false;
+        }
+        for (String change : summary.group(1).split(",", -1)) {
+            Matcher lost = LOST_SUPERTYPE.matcher(change);
+            if (!lost.matches()) {
+                return false;
+            }
+            Class<?> named = Class.forName(lost.group(1), false, older);
+            if (isAccessible(change.endsWith("SUPERCLASS_REMOVED") ? named.getSuperclass() : named)) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** Types that are public themselves but nested in a type that is not. No program can name them, yet japicmp would compare them. */
+    private static List<String> hiddenTypes(List<String> jars, ClassLoader loader)
+            throws IOException, ClassNotFoundException {
+        List<String> hidden = new ArrayList<>();
+        for (String jar : jars) {
+            for (String name : nestedTypes(jar)) {
+                Class<?> type = Class.forName(name, false, loader);
+                if (Modifier.isPublic(type.getModifiers()) && !isAccessible(type)) {
+                    hidden.add(name);
+                }
+            }
         }
         return hidden;
     }

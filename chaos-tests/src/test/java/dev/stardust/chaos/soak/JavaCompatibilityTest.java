@@ -1,0 +1,32 @@
+package dev.stardust.chaos.soak;
+
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import org.junit.jupiter.api.Test;
+
+/** Tests which of japicmp's findings count as a break of the Java API. */
+class JavaCompatibilityTest {
+    private static final String HIDDEN_SUPERCLASS = "java.lang.StringBuilder:SUPERCLASS_REMOVED";
+    private static final String HIDDEN_INTERFACE = "java.util.stream.Sink[java.util.stream.Sink]:INTERFACE_REMOVED";
+
+    private static boolean harmless(String... changes) throws ClassNotFoundException {
+        return JavaCompatibility.reportsOnlyHiddenSupertypes(
+                "report\nE: There is at least one incompatibility: " + String.join(",", changes) + "\nSee '--help'",
+                ClassLoader.getPlatformClassLoader());
+    }
+
+    @Test
+    void renamingANonPublicSupertypeIsNoBreak() throws Exception {
+        assertTrue(harmless(HIDDEN_SUPERCLASS, HIDDEN_INTERFACE));
+    }
+
+    @Test
+    void everyOtherFailureIsABreak() throws Exception {
+        assertFalse(harmless(HIDDEN_INTERFACE, "java.util.ArrayList:SUPERCLASS_REMOVED"));
+        assertFalse(harmless("java.util.List[java.util.List]:INTERFACE_REMOVED"));
+        assertFalse(harmless(HIDDEN_SUPERCLASS, "java.util.List.add(int,java.lang.Object):METHOD_REMOVED"));
+        assertFalse(JavaCompatibility.reportsOnlyHiddenSupertypes(
+                "out of memory", getClass().getClassLoader()));
+    }
+}
