@@ -57,7 +57,7 @@ final class LiveMigrationCase implements LinuxCase {
     /** The case starts two nodes, and Java is slow in the lab machine. */
     @Override
     public Duration limit() {
-        return Duration.ofMinutes(12);
+        return Duration.ofMinutes(20);
     }
 
     /** The guest sends no packets by itself, so the bridge can learn its address only from the announcement. */

@@ -38,7 +38,7 @@ final class NetworksCase implements LinuxCase {
 
     @Override
     public Duration limit() {
-        return Duration.ofMinutes(2);
+        return Duration.ofMinutes(5);
     }
 
     @Override

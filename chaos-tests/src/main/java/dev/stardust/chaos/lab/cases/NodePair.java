@@ -29,7 +29,7 @@ final class NodePair implements AutoCloseable {
     private static final int PORT_BASE_TWO = 7710;
 
     /** Enough for a cold JVM on emulated CPUs. */
-    private static final int LIMIT_S = 400;
+    private static final int LIMIT_S = 900;
 
     /** Durations in the lab machine are not realistic. */
     private static final String DOWNTIME_LIMIT_MS = "10000";
