@@ -93,6 +93,11 @@ class DemoTest {
                 Map.of(),
                 DEMO_TIMEOUT_S);
         System.out.println(demo.out());
+        assertEquals(0, demo.code(), demo::toString);
+        expected = Expectation.read(cluster.folder().resolve("expect.json"));
+        from = cluster.member(expected.migratedFrom());
+        restarted = cluster.member(expected.restarted());
+        dead = cluster.member(expected.dead());
     }
 
     @AfterAll
@@ -105,17 +110,12 @@ class DemoTest {
     @Test
     @Order(1)
     void demoSucceedsAndAllChecksPass() throws IOException {
-        assertEquals(0, demo.code(), demo::toString);
         assertEquals("", demo.err(), "the demo must print no errors");
         assertEquals(
                 CLAIMS + CLAIMS_OF_LINUX,
                 demo.out().lines().filter(l -> l.startsWith("ok ")).count(),
                 demo::out);
         assertTrue(demo.out().contains("downtime as the guest saw it"), demo::out);
-        expected = Expectation.read(cluster.folder().resolve("expect.json"));
-        from = cluster.member(expected.migratedFrom());
-        restarted = cluster.member(expected.restarted());
-        dead = cluster.member(expected.dead());
         assertEquals(6, expected.running().size() + expected.lost().size());
         assertFalse(expected.lost().isEmpty());
         assertFails(Set.of());

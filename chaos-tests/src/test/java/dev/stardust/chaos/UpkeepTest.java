@@ -514,7 +514,10 @@ class UpkeepTest {
                         .map(vm -> operator.of(vm, "host"))
                         .distinct()
                         .count());
-        assertTrue(operator.out("explain big-1").contains("it was migrated from node-1, to rebalance the cluster"));
+        // The command moved one of the two VMs to node-2, and the cluster then moved the other.
+        String explained =
+                operator.out("explain " + (operator.of("big-1", "host").equals("node-3") ? "big-1" : "big-2"));
+        assertTrue(explained.contains("it was migrated from node-1, to rebalance the cluster"), explained);
         operator.out("cluster set rebalance off");
         operator.out("deployment rm --force load");
     }
