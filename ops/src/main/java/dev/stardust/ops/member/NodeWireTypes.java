@@ -20,6 +20,7 @@ import dev.stardust.vm.actor.GuestPart;
 import dev.stardust.vm.actor.GuestRequest;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.LogPart;
+import dev.stardust.vm.actor.MemoryRequest;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VolumeOrder;
 
@@ -53,6 +54,8 @@ final class NodeWireTypes {
                 .register("host.look-at-devices", 1, GuestRequest.LookAtDevices.class)
                 .register("host.devices", 1, DeviceReports.class)
                 .register("host.set-balloon", 1, HostActor.SetBalloon.class)
+                .register("host.memory-request", 1, MemoryRequest.class)
+                .register("host.memory-response", 1, MemoryRequest.Response.class)
                 .register("host.save-base", 1, HostActor.SaveBase.class)
                 .register("host.base-saved", 1, BaseSaver.Saved.class)
                 .register("host.vm-reply", 1, VmReply.class)

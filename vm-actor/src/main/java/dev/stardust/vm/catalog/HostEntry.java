@@ -44,8 +44,11 @@ public record HostEntry(
     /** Adds VM ids and revisions, protected snapshots, resumable rollouts and disk growth. */
     public static final int VM_TRACKING_LEVEL = 3;
 
+    /** Adds persistent memory, the key store and Secure Boot. */
+    public static final int PERSISTENT_MEMORY_LEVEL = 4;
+
     /** The feature level of this version. */
-    public static final int LEVEL = VM_TRACKING_LEVEL;
+    public static final int LEVEL = PERSISTENT_MEMORY_LEVEL;
 
     public HostEntry {
         hypervisors = hypervisors == null ? List.of(Hypervisor.KVM) : List.copyOf(hypervisors);

@@ -52,6 +52,8 @@ public final class Kind<T> {
 
     public static final Kind<ReplicaEntry> REPLICAS = json("replicas/", ReplicaEntry.class);
 
+    public static final Kind<MemoryEntry> MEMORIES = json("memories/", MemoryEntry.class);
+
     /** The number of VMs in each deployment's file, as JSON. */
     public static final Kind<String> DEPLOYMENTS = text("deployments/");
 
@@ -117,6 +119,7 @@ public final class Kind<T> {
             LEFT_BEHIND,
             RECLAIMS,
             REPLICAS,
+            MEMORIES,
             DEPLOYMENTS,
             REVISIONS,
             ROLLOUTS,

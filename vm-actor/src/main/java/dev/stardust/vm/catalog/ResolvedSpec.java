@@ -13,6 +13,8 @@ import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Overhead;
+import dev.stardust.vm.spec.PersistentMemory;
+import dev.stardust.vm.spec.StoredSave;
 import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.spec.Workload;
@@ -501,8 +503,9 @@ public record ResolvedSpec(
         // NAT by passt needs a dedicated worker. Whether the host uses passt is unknown here, so assume that it does.
         boolean passt =
                 on == Hypervisor.KVM && linux != null && networks.stream().anyMatch(nic -> nic.bridge() == null);
-        boolean ownWorker = strict || passt || extras.mounts();
-        return memoryMib + Overhead.mib(on, memoryMib, ownWorker);
+        PersistentMemory persistent = extras.persistentMemory();
+        boolean ownWorker = strict || passt || extras.mounts() || persistent != null;
+        return memoryMib + (persistent == null ? 0 : persistent.costMib()) + Overhead.mib(on, memoryMib, ownWorker);
     }
 
     /** Returns the guest's host name. */
@@ -560,7 +563,12 @@ public record ResolvedSpec(
 
     /** Returns a copy with these host directories. */
     public ResolvedSpec withFolders(List<FolderMount> folders) {
-        return with(networks, new Extras(extras.devices(), extras.volumes(), folders), hypervisor);
+        return with(networks, extras.withFolders(folders), hypervisor);
+    }
+
+    /** Returns a copy whose persistent memory, if it has any, starts with that content. */
+    public ResolvedSpec withRegions(StoredSave content) {
+        return with(networks, extras.withRegions(content), hypervisor);
     }
 
     /** Returns this spec with another id, or without one if {@code newId} is null. */

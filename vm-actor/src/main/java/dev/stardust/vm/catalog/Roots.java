@@ -114,6 +114,8 @@ public final class Roots {
         } else if (value instanceof ReplicaEntry copy) {
             manifest(copy.base(), who);
             copies.put(copy, who);
+        } else if (value instanceof MemoryEntry memory) {
+            memory.stored().forEach(save -> manifest(save.manifest(), who));
         } else if (kind == Kind.FIRST_READS) {
             put(CHUNK, (String) value, who);
         } else {
@@ -127,6 +129,9 @@ public final class Roots {
         state(vm.memory(), vm.state(), vm.hypervisor(), who);
         manifest(vm.extras().cd(), who);
         add(vm.boot(), who);
+        if (vm.extras().regions() != null) {
+            manifest(vm.extras().regions().manifest(), who);
+        }
         vm.extras().volumes().forEach(volume -> manifest(volume.content(), who));
     }
 

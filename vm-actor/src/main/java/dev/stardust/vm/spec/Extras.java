@@ -17,9 +17,13 @@ import java.util.Set;
  * @param devices device settings, keyed by {@link dev.stardust.vm.device.DeviceKind#key}
  * @param volumes named volumes, which outlive the VM
  * @param folders shared host directories
+ * @param persistentMemory the VM's persistent memory, or null
  */
 public record Extras(
-        @JsonAnySetter Map<String, JsonNode> devices, List<VolumeMount> volumes, List<FolderMount> folders) {
+        @JsonAnySetter Map<String, JsonNode> devices,
+        List<VolumeMount> volumes,
+        List<FolderMount> folders,
+        PersistentMemory persistentMemory) {
     /** No optional devices or mounts. */
     public static final Extras NONE = new Extras(Map.of(), List.of());
 
@@ -34,6 +38,11 @@ public record Extras(
         // Older versions omit these fields.
         volumes = volumes == null ? List.of() : List.copyOf(volumes);
         folders = folders == null ? List.of() : List.copyOf(folders);
+    }
+
+    /** Creates a value without persistent memory. */
+    public Extras(Map<String, JsonNode> devices, List<VolumeMount> volumes, List<FolderMount> folders) {
+        this(devices, volumes, folders, null);
     }
 
     /** Creates a value without host directories. */
@@ -53,6 +62,9 @@ public record Extras(
         all.put("volumes", volumes);
         if (!folders.isEmpty()) {
             all.put("folders", folders);
+        }
+        if (persistentMemory != null) {
+            all.put("persistentMemory", persistentMemory);
         }
         return all;
     }
@@ -74,13 +86,30 @@ public record Extras(
 
     /** Returns a copy with other volumes. */
     public Extras withVolumes(List<VolumeMount> others) {
-        return new Extras(devices, others, folders);
+        return new Extras(devices, others, folders, persistentMemory);
     }
 
     /** Returns a copy with another image name or manifest id in the CD drive. */
     public Extras withCd(String other) {
         Map<String, JsonNode> all = new LinkedHashMap<>(devices);
         all.put(CD, TextNode.valueOf(other));
-        return new Extras(all, volumes, folders);
+        return new Extras(all, volumes, folders, persistentMemory);
+    }
+
+    /** Returns a copy with other host directories. */
+    public Extras withFolders(List<FolderMount> others) {
+        return new Extras(devices, volumes, others, persistentMemory);
+    }
+
+    /** Returns the regions that the VM starts with, or null. See {@link PersistentMemory#content}. */
+    public StoredSave regions() {
+        return persistentMemory == null ? null : persistentMemory.content();
+    }
+
+    /** Returns a copy whose persistent memory, if it has any, starts with that content. */
+    public Extras withRegions(StoredSave content) {
+        return persistentMemory == null
+                ? this
+                : new Extras(devices, volumes, folders, persistentMemory.withContent(content));
     }
 }

@@ -2,6 +2,7 @@ package dev.stardust.vm.start;
 
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.persistence.PersistentDevice;
 
 /**
  * Builds the kernel command line of a Linux guest that boots from an image. The guest agent's parameters are described
@@ -52,6 +53,13 @@ public final class KernelCommandLine {
             if (!spec.extras().volumes().isEmpty()) {
                 add(words, "stardust.volumes", "");
             }
+        }
+        if (spec.extras().persistentMemory() != null) {
+            add(
+                    words,
+                    PersistentDevice.of(spec.memoryMib(), spec.extras().persistentMemory())
+                            .kernelArguments(),
+                    "");
         }
         if (!hasOwnAddress(spec)) {
             add(words, ADDRESS, address);

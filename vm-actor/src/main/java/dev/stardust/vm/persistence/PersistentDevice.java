@@ -1,0 +1,64 @@
+package dev.stardust.vm.persistence;
+
+import dev.stardust.chunk.file.Tool;
+import dev.stardust.vm.spec.PersistentMemory;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.agrona.BitUtil;
+
+/**
+ * The guest's view of its persistent memory: a range of physical addresses that Linux turns into a block device. The
+ * device holds an ext4 file system, followed by the control area. The layout is part of the stored format.
+ */
+public record PersistentDevice(long guestAddress, long sizeBytes) {
+    private static final long MIB = 1 << 20;
+    private static final long GIB = 1 << 30;
+    private static final long CONTROL_BYTES = 2 * MIB;
+
+    /** Space for the journal, the inode tables and the control area. */
+    private static final long FIXED_OVERHEAD = 16 * MIB;
+
+    /** One part in this many is added for block bitmaps and extent trees. */
+    private static final int OVERHEAD_DIVISOR = 64;
+
+    /** Returns the device of a VM. It lies above the RAM on both hypervisors. */
+    public static PersistentDevice of(int memoryMib, PersistentMemory memory) {
+        long max = memory.maxMib() * MIB;
+        return new PersistentDevice(
+                4 * GIB + BitUtil.align(memoryMib * MIB, GIB),
+                BitUtil.align(max + max / OVERHEAD_DIVISOR + FIXED_OVERHEAD, 16 * MIB));
+    }
+
+    /** Returns the kernel arguments that create the device and make the guest agent mount it. */
+    public String kernelArguments() {
+        // QEMU maps the range as an NVDIMM, for which the nfit driver would create a second device.
+        return "memmap=" + sizeBytes / MIB + "M!" + guestAddress / MIB + "M module_blacklist=nfit stardust.persistent";
+    }
+
+    /** Creates a sparse file with the empty file system. */
+    public void format(Path image) throws IOException {
+        Files.deleteIfExists(image);
+        Files.createFile(image);
+        Tool.run(
+                "e2fsprogs",
+                "to create persistent memory",
+                List.of(
+                        Tool.ofSystem("mke2fs"),
+                        "-q",
+                        "-F",
+                        "-t",
+                        "ext4",
+                        "-b",
+                        "4096",
+                        "-m",
+                        "0",
+                        "-N",
+                        "2048",
+                        "-J",
+                        "size=4",
+                        image.toString(),
+                        (sizeBytes - CONTROL_BYTES) / MIB + "M"));
+    }
+}

@@ -1,0 +1,6 @@
+/**
+ * The node's side of persistent memory: chooses the save that a VM starts with, and records and copies its saves.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+package dev.stardust.vm.persistence;
