@@ -5,7 +5,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
 /** Waits for conditions, with timeouts that are long enough for a busy host. */
-final class Eventually {
+public final class Eventually {
     static final long DEADLINE_S = 60;
 
     private Eventually() {}
@@ -14,7 +14,7 @@ final class Eventually {
         return stage.toCompletableFuture().get(DEADLINE_S, TimeUnit.SECONDS);
     }
 
-    static void until(String what, Callable<Boolean> condition) throws Exception {
+    public static void until(String what, Callable<Boolean> condition) throws Exception {
         long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(DEADLINE_S);
         while (!condition.call()) {
             if (System.nanoTime() - end > 0) {

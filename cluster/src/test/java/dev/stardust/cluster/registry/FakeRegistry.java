@@ -1,17 +1,17 @@
 package dev.stardust.cluster.registry;
 
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /** An in-memory cluster state store that applies transactions immediately, using the real state logic. */
 public final class FakeRegistry implements Registry {
-    private final List<Consumer<List<WatchEvent>>> watches = new ArrayList<>();
+    private final List<Consumer<List<WatchEvent>>> watches = new CopyOnWriteArrayList<>();
     private RegistryState state = RegistryState.EMPTY;
     private Runnable before = () -> {};
     private volatile Supplier<CompletionStage<?>> hears = Registry.super::heard;

@@ -11,8 +11,10 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.DurableFiles;
 import dev.stardust.cluster.registry.LeaseKeeper;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.ring.HashRing;
 import dev.stardust.cluster.ring.RingMembership;
+import dev.stardust.cluster.security.keys.KeyEntries;
 import dev.stardust.scheduler.actor.Remove;
 import dev.stardust.scheduler.actor.VolumeRemoval;
 import dev.stardust.vm.catalog.DrainEntry;
@@ -103,6 +105,11 @@ public record Departures(Member member) {
         if (!force && picture.find(Kind.REMOVED, host).isEmpty()) {
             lost.requireNone(name, "restart its node, or add --force to delete them with the host");
             requireNoMigratingVmRuns(picture, host);
+            requireOtherKeyHolder(
+                    member.registry().now(),
+                    host,
+                    name,
+                    "Start its node until another host has the key, or add --force to lose all persistent memory");
             if (mayHaveOnlyCopies(picture, member.chunks().currentRing(), host)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
@@ -152,6 +159,15 @@ public record Departures(Member member) {
                 });
     }
 
+    /** Rejects the removal of the only host that has the cluster key. */
+    static void requireOtherKeyHolder(RegistryState state, String host, String name, String remedy) {
+        if (KeyEntries.holders(state).equals(Set.of(host))) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot remove host " + name + ": it has the only copy of the cluster key. " + remedy);
+        }
+    }
+
     /** Returns whether removing a host that is down may lose chunks. */
     public static boolean mayHaveOnlyCopies(Picture picture, HashRing ring, String host) {
         return picture.hosts().size() - picture.living().size() > 1 || !isFullyReplicated(picture, ring, host);
@@ -186,6 +202,11 @@ public record Departures(Member member) {
         String self = member.identity().hostId();
         if (current().hosts().containsKey(self)) {
             requireDispensable(current(), self);
+            requireOtherKeyHolder(
+                    member.registry().now(),
+                    self,
+                    current().hostName(self),
+                    "Upgrade the other nodes, or check their logs for the reason");
             boolean wasDrained = current().find(Kind.DRAINS, self).isPresent();
             if (!wasDrained) {
                 write(List.of(Kind.DRAINS.put(self, new DrainEntry(null))));
@@ -279,6 +300,7 @@ public record Departures(Member member) {
                 .ifPresent(entry -> ops.add(new Op.Put(HostDirectory.FORMER + host, Kind.HOSTS.write(entry))));
         Stream.of(Kind.HOSTS, Kind.STOPPED, Kind.DRAINS, Kind.COPIES, Kind.LABELS, Kind.FENCED, Kind.RECLAIMS)
                 .forEach(kind -> ops.add(kind.delete(host)));
+        ops.add(new Op.Delete(KeyEntries.of(host)));
         picture.all(Kind.LEFT_BEHIND).keySet().stream()
                 .filter(name -> name.startsWith(host + "/"))
                 .forEach(name -> ops.add(Kind.LEFT_BEHIND.delete(name)));

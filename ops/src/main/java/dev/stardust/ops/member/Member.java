@@ -11,7 +11,9 @@ import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.cluster.registry.LeaseExpirer;
 import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.security.Credentials;
+import dev.stardust.cluster.security.KeyWrapper;
 import dev.stardust.cluster.security.TlsStage;
+import dev.stardust.cluster.security.keys.ClusterKeyStore;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
@@ -20,6 +22,8 @@ import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.HostMemory;
 import dev.stardust.vm.worker.WorkerLauncher;
@@ -27,12 +31,14 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
@@ -62,6 +68,7 @@ public final class Member implements AutoCloseable {
     private final Hosts hosts;
     private final HostLease lease;
     private final CompletableFuture<Void> left = new CompletableFuture<>();
+    private KeyWrapper keys;
     private StorageRuntime storage;
     private VmRuntime vms;
     private Keepers keepers;
@@ -121,6 +128,8 @@ public final class Member implements AutoCloseable {
         Path data = settings.data();
         CompletionStage<Hypervisors> probe = VmRuntime.probeHypervisors(settings, blocking);
         components.add(lease.watchEnds());
+        keys = components.add(new ClusterKeyStore(
+                registry, hostId, DataLayout.clusterKey(data, identity.cluster()), this::hostsWithKeyStore));
         storage = new StorageRuntime(this, ChunkPeers.of(directory, () -> node.classicSystem()), components);
         vms = new VmRuntime(this, storage, launcher, workerMain, probe, components);
         keepers = new Keepers(hostId, data, catalog, vms.workers(), HostSystem.IS_LINUX && launcher.startsProcesses());
@@ -144,6 +153,15 @@ public final class Member implements AutoCloseable {
         components.add(new DiskSpaceMonitor(hostId, registry, keepers.events(), data));
         components.add(keepers).startAfterActors(this);
         guardian.awaitInventory();
+    }
+
+    private Set<String> hostsWithKeyStore() {
+        Picture picture = catalog.now();
+        return picture.living().stream()
+                .filter(id -> picture.find(Kind.HOSTS, id)
+                        .filter(host -> host.level() >= HostEntry.PERSISTENT_MEMORY_LEVEL)
+                        .isPresent())
+                .collect(Collectors.toSet());
     }
 
     private HostEntry hostEntry() {
@@ -231,6 +249,11 @@ public final class Member implements AutoCloseable {
 
     public RaftRegistry registry() {
         return registry;
+    }
+
+    /** Returns the key store, which wraps keys with the cluster key. */
+    public KeyWrapper keys() {
+        return keys;
     }
 
     public ChunkNode chunks() {

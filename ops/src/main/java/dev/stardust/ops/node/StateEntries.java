@@ -6,6 +6,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
+import dev.stardust.cluster.security.keys.KeyEntries;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.vm.actor.Inventory;
@@ -79,8 +80,9 @@ record StateEntries(Map<String, String> values, long revision) {
     }
 
     /**
-     * Adds the hosts, deployments, VMs and volumes of a newer state. Replica and migration entries come only from the
-     * newer state, and drains are dropped, because old ones would undo later changes.
+     * Adds the hosts, deployments, VMs, volumes, persistent memory and key store entries of a newer state. Replica and
+     * migration entries come only from the newer state, and drains are dropped, because old ones would undo later
+     * changes.
      */
     StateEntries withVmsOf(StateEntries newer) {
         List<Kind<?>> living = List.of(
@@ -91,9 +93,11 @@ record StateEntries(Map<String, String> values, long revision) {
                 Kind.ARRIVALS,
                 Kind.VOLUMES,
                 Kind.REPLICAS,
+                Kind.MEMORIES,
                 Kind.MIGRATIONS);
         return without(key -> isOf(key, List.of(Kind.REPLICAS, Kind.MIGRATIONS, Kind.DRAINS)))
-                .with(newer, living);
+                .with(newer, living)
+                .with(newer.without(key -> !key.startsWith(KeyEntries.ID)), List.of(Kind.SETTINGS));
     }
 
     /** Adds the drains, labels, host removals and deployment revisions of a later state. */

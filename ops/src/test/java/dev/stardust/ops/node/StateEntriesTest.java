@@ -68,6 +68,30 @@ class StateEntriesTest {
                 state.under("migrations/").stream().map(entry -> entry.key()).toList());
     }
 
+    @Test
+    void persistentMemoryAndTheClusterKeyComeFromTheLiveState() {
+        StateEntries backup =
+                new StateEntries(Map.of("memories/db", "old", "memories/gone", "old", "settings/collect", "old"), 7);
+        StateEntries living = new StateEntries(
+                Map.of("memories/db", "new", "settings/cluster-key", "new", "settings/collect", "new"), 9);
+        RegistryState state = RegistryState.EMPTY;
+        for (List<Op> part :
+                StateEntries.of(backup.backup("c")).withVmsOf(living).forNewRegistry(Set.of(), true)) {
+            state = after(state, part);
+        }
+        assertEquals(
+                Map.of(
+                        "memories/db",
+                        "new",
+                        "memories/gone",
+                        "old",
+                        "settings/cluster-key",
+                        "new",
+                        "settings/collect",
+                        "old"),
+                StateEntries.of(state).values());
+    }
+
     private static String host(String name) {
         return Kind.HOSTS.write(
                 new HostEntry(name, HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2));

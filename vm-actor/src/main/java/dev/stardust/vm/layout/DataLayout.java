@@ -27,6 +27,11 @@ public final class DataLayout {
         return data.resolve("token");
     }
 
+    /** The cluster key. Its name includes the cluster's UUID, so that no other cluster uses or replaces it. */
+    public static Path clusterKey(Path data, String cluster) {
+        return data.resolve("keys").resolve(cluster + ".key");
+    }
+
     /** Locked by the running node. */
     public static Path lock(Path data) {
         return data.resolve("lock");
