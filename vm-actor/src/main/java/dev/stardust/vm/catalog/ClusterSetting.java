@@ -22,7 +22,9 @@ public enum ClusterSetting {
     /** Seconds that a voter must be dead before a non-voting node replaces it. */
     VOTER_AFTER("600", "[1-9][0-9]{0,5}", "a number of seconds"),
     /** The CPU level of new VMs that do not specify one. */
-    CPU_BASELINE("host", String.join("|", CpuTemplate.labels()), "one of " + String.join(", ", CpuTemplate.labels()));
+    CPU_BASELINE("host", String.join("|", CpuTemplate.labels()), "one of " + String.join(", ", CpuTemplate.labels())),
+    /** Whether a VM with Secure Boot gets its regions only on a host that booted with UEFI Secure Boot. */
+    HOST_SECURE_BOOT("off", "on|off", "on or off");
 
     private final String usual;
     private final String values;

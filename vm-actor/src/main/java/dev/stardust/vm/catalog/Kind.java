@@ -74,6 +74,11 @@ public final class Kind<T> {
 
     public static final Kind<ImageEntry> IMAGES = json("images/", ImageEntry.class);
     public static final Kind<KernelEntry> KERNELS = json("kernels/", KernelEntry.class);
+
+    /** The certificates that Secure Boot trusts, as DER in Base64, by SHA-256 fingerprint. */
+    public static final Kind<String> BOOT_CERTIFICATES = text("boot-certificates/");
+
+    public static final Kind<SignedBuild> SIGNED_BUILDS = json("signed-builds/", SignedBuild.class);
     public static final Kind<BaseEntry> BASES = json("bases/", BaseEntry.class);
 
     /** Snapshots by name. They share one namespace with bases. */
@@ -132,6 +137,8 @@ public final class Kind<T> {
             MIGRATIONS,
             IMAGES,
             KERNELS,
+            BOOT_CERTIFICATES,
+            SIGNED_BUILDS,
             BASES,
             SNAPSHOTS,
             BOOTS,

@@ -508,6 +508,11 @@ public record ResolvedSpec(
         return memoryMib + (persistent == null ? 0 : persistent.costMib()) + Overhead.mib(on, memoryMib, ownWorker);
     }
 
+    /** Returns whether only a verified boot receives the VM's persistent memory. */
+    public boolean hasSecureBoot() {
+        return extras.persistentMemory() != null && extras.persistentMemory().secureBoot();
+    }
+
     /** Returns the guest's host name. */
     public String hostName() {
         String asked = workload == null ? null : workload.guest().hostname();

@@ -52,6 +52,8 @@ public final class Roots {
             Kind.ROLLOUTS,
             Kind.PLANS,
             Kind.QUOTAS,
+            Kind.BOOT_CERTIFICATES,
+            Kind.SIGNED_BUILDS,
             Kind.PLACEMENTS,
             Kind.BOOKINGS,
             Kind.MIGRATIONS,
@@ -153,7 +155,7 @@ public final class Roots {
     }
 
     private void files(String who, StoredFile... files) {
-        Stream.of(files).filter(Objects::nonNull).forEach(file -> manifest(file.manifest(), who));
+        Stream.of(files).filter(Objects::nonNull).flatMap(StoredFile::manifests).forEach(id -> manifest(id, who));
     }
 
     /** Adds a manifest. A null or zero id is ignored. */

@@ -1,0 +1,77 @@
+package dev.stardust.vm.secureboot;
+
+import dev.stardust.chunk.manifest.Sha256;
+import java.io.ByteArrayInputStream;
+import java.nio.charset.StandardCharsets;
+import java.security.cert.CertificateEncodingException;
+import java.security.cert.CertificateException;
+import java.security.cert.CertificateFactory;
+import java.security.cert.X509Certificate;
+import java.util.Base64;
+import java.util.List;
+import java.util.regex.Pattern;
+
+/** Reads and names X.509 certificates. */
+public final class Certificates {
+    private static final Pattern PEM = Pattern.compile("-----BEGIN (?:X509 |TRUSTED )?CERTIFICATE-----([^-]*)-----END");
+    private static final int MAX_NAME_LENGTH = 200;
+
+    private Certificates() {}
+
+    /**
+     * Returns the certificates in a DER or PEM file; none if any is damaged. Text and keys around PEM blocks are
+     * ignored.
+     */
+    public static List<X509Certificate> parse(byte[] file) {
+        // Without its zero bytes, PEM that was saved as UTF-16 reads like ASCII.
+        List<String> blocks = PEM.matcher(new String(file, StandardCharsets.ISO_8859_1).replace("\0", ""))
+                .results()
+                .map(block -> block.group(1))
+                .toList();
+        try {
+            return blocks.isEmpty()
+                    ? List.of(ofDer(file))
+                    : blocks.stream().map(Certificates::decode).toList();
+        } catch (IllegalArgumentException e) {
+            return List.of();
+        }
+    }
+
+    /** The inverse of {@link #encode}. Throws {@link IllegalArgumentException} for any other text. */
+    public static X509Certificate decode(String base64) {
+        return ofDer(Base64.getMimeDecoder().decode(base64));
+    }
+
+    private static X509Certificate ofDer(byte[] der) {
+        try {
+            return (X509Certificate)
+                    CertificateFactory.getInstance("X.509").generateCertificate(new ByteArrayInputStream(der));
+        } catch (CertificateException | StackOverflowError e) {
+            throw new IllegalArgumentException("not an X.509 certificate", e);
+        }
+    }
+
+    /** Returns the certificate's DER form in Base64. */
+    public static String encode(X509Certificate certificate) {
+        return Base64.getEncoder().encodeToString(der(certificate));
+    }
+
+    /** Returns the SHA-256 fingerprint in hex. */
+    public static String fingerprint(X509Certificate certificate) {
+        return Sha256.of(der(certificate));
+    }
+
+    private static byte[] der(X509Certificate certificate) {
+        try {
+            return certificate.getEncoded();
+        } catch (CertificateEncodingException e) {
+            throw new IllegalArgumentException("the certificate has no DER form", e);
+        }
+    }
+
+    /** Returns the subject in a form that is safe to print. */
+    public static String subject(X509Certificate certificate) {
+        String name = certificate.getSubjectX500Principal().toString().replaceAll("\\p{C}", "?");
+        return name.substring(0, Math.min(name.length(), MAX_NAME_LENGTH));
+    }
+}
