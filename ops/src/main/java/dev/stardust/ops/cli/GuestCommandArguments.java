@@ -16,6 +16,9 @@ final class GuestCommandArguments {
     private static final Set<String> WITH_COMMANDS = Set.of("run", "exec");
     private static final String END_OF_OPTIONS = "--";
 
+    /** After the image, these options belong to the guest command, so that existing command lines keep their meaning. */
+    private static final Set<String> ONLY_BEFORE_IMAGE = Set.of("--persistent-memory", "--secure-boot");
+
     private GuestCommandArguments() {}
 
     /** Inserts {@code --} before the guest command, so that picocli does not parse its options. */
@@ -39,7 +42,8 @@ final class GuestCommandArguments {
     }
 
     private static boolean isOurs(CommandSpec spec, String word) {
-        return spec.findOption(word.startsWith("--") ? word.split("=", 2)[0] : word.substring(0, 2)) != null;
+        String name = word.startsWith("--") ? word.split("=", 2)[0] : word.substring(0, 2);
+        return spec.findOption(name) != null && !ONLY_BEFORE_IMAGE.contains(name);
     }
 
     /** Whether the option consumes the next argument as its value. */

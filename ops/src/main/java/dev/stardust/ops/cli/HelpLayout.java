@@ -28,7 +28,7 @@ final class HelpLayout {
     private static final List<Group> COMMAND_GROUPS = List.of(
             new Group("Run VMs", "run exec attach console cp stop start restart kill wait rm balloon"),
             new Group("Observe VMs", "ps inspect logs port top stats events explain"),
-            new Group("Save and copy VMs", "snapshot clone reset base pack bundle"),
+            new Group("Save and copy VMs", "snapshot clone reset memory base pack bundle"),
             new Group("Manage images and storage", "image kernel volume files prune"),
             new Group(
                     "Deploy and operate a cluster",
@@ -41,10 +41,13 @@ final class HelpLayout {
             new Group(
                     "Command options",
                     "--interactive --tty --env --env-file --workdir --user --entrypoint --init --stop-signal --stop-timeout"),
-            new Group("Hardware options", "--memory --cpus --cpu --hypervisor --balloon --console --rng --vsock"),
+            new Group(
+                    "Hardware options",
+                    "--memory --persistent-memory --cpus --cpu --hypervisor --balloon --console --rng --vsock"),
             new Group("Storage options", "--volume --disk --disk-size --cd --tmpfs --read-only --secret"),
             new Group("Network options", "--net --publish --hostname --add-host --dns"),
-            new Group("Boot options", "--kernel --initrd --cmdline --module --boot --iso-boot --iso-entry"),
+            new Group(
+                    "Boot options", "--kernel --initrd --cmdline --module --boot --iso-boot --iso-entry --secure-boot"),
             new Group(
                     "Snapshot and bundle options",
                     "--from --save-base --save-when --alone --trusted-only --password-file"));

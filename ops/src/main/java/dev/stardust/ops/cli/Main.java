@@ -204,6 +204,7 @@ public final class Main {
         all.put("attach", AttachCommand.class);
         all.put("cp", CopyCommand.class);
         all.put("balloon", BalloonCommand.class);
+        all.put("memory", MemoryCommand.class);
         all.put("stop", LifecycleCommands.Stop.class);
         all.put("start", LifecycleCommands.Start.class);
         all.put("restart", LifecycleCommands.Restart.class);

@@ -74,6 +74,19 @@ final class RunCommand implements Callable<Integer> {
     private String memory;
 
     @Option(
+            names = "--persistent-memory",
+            paramLabel = "SIZE[,OPTION...]",
+            description =
+                    "Add memory that survives reboots, at /run/persistent in the guest. Options: max=SIZE (default: the size), reserve=SIZE (default: max minus size), durability=local|replicated (default: local), saveEvery=TIME (default: 30s). Must come before IMAGE.")
+    private String persistentMemory;
+
+    @Option(
+            names = "--secure-boot",
+            description =
+                    "Restore the persistent memory only for a kernel with a trusted signature and an approved initrd and command line. Must come before IMAGE.")
+    private boolean secureBoot;
+
+    @Option(
             names = "--cpus",
             paramLabel = "N",
             converter = WholeCpus.class,
@@ -295,6 +308,11 @@ final class RunCommand implements Callable<Integer> {
                             + " already defines its disks, kernel and command: omit COMMAND, --kernel, --initrd,"
                             + " --cmdline, --boot, --from, --disk, --hypervisor, --save-base, --iso-boot and --iso-entry");
         }
+        if (persistentMemory != null || secureBoot) {
+            throw new CliException(
+                    CliException.USAGE,
+                    "the bundle " + word + " already defines its memory: omit --persistent-memory and --secure-boot");
+        }
         ofImage.requireNoneBut(true);
         Map<String, Object> vm = common(false);
 
@@ -349,6 +367,10 @@ final class RunCommand implements Callable<Integer> {
         Map<String, Object> vm = new LinkedHashMap<>();
         put(vm, "name", name);
         put(vm, "memory", memory);
+        put(vm, "persistentMemory", persistentMemory);
+        if (secureBoot) {
+            vm.put("secureBoot", true);
+        }
         put(vm, "cpus", cpus);
         put(vm, "cpu", cpu);
         put(vm, "hypervisor", hypervisor);

@@ -30,6 +30,7 @@ import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -177,7 +178,8 @@ public final class Member implements AutoCloseable {
                 true,
                 HostEntry.LEVEL,
                 hypervisors.lackedCpus(),
-                tlsStage().label());
+                tlsStage().label(),
+                HostSystem.IS_LINUX ? null : HostSystem.HERE.name().toLowerCase(Locale.ROOT));
     }
 
     private void releaseLease() throws InterruptedException {

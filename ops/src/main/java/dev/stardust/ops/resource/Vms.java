@@ -176,6 +176,7 @@ public final class Vms {
      * @param stopTimeoutS how long the main command may take to exit when the VM is stopped
      * @param base the base that the VM started from, or empty
      * @param ports the host ports that are forwarded to the guest
+     * @param persistentMemory missing if the VM has none
      */
     public record Made(
             String kernel,
@@ -190,7 +191,26 @@ public final class Vms {
             String base,
             List<Disk> disks,
             List<Mount> volumes,
-            List<Port> ports) {}
+            List<Port> ports,
+            Memories.Settings persistentMemory) {
+        /** The configuration of a VM without persistent memory. */
+        public Made(
+                String kernel,
+                String initrd,
+                String args,
+                String command,
+                Boolean tty,
+                Boolean stdin,
+                Integer stopTimeoutS,
+                int cpus,
+                String cpu,
+                String base,
+                List<Disk> disks,
+                List<Mount> volumes,
+                List<Port> ports) {
+            this(kernel, initrd, args, command, tty, stdin, stopTimeoutS, cpus, cpu, base, disks, volumes, ports, null);
+        }
+    }
 
     /**
      * A host port that is forwarded to a port of a VM's guest.

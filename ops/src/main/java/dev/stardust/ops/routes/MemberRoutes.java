@@ -27,6 +27,7 @@ public final class MemberRoutes {
         new VolumeRoutes(node).addTo(routes);
         VmRoutes vms = new VmRoutes(node);
         vms.addTo(routes);
+        new MemoryRoutes(node, vms).addTo(routes);
         DeploymentRoutes deployments = new DeploymentRoutes(node, vms);
         deployments.addTo(routes);
         VmRestorer restorer = new VmRestorer(node, deployments::start, vms::reboot);

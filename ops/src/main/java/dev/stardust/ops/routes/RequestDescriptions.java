@@ -5,6 +5,7 @@ import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.resource.Memories;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Snapshots;
@@ -43,6 +44,13 @@ final class RequestDescriptions {
             Map.entry(Images.REMOVE_KERNEL, "remove kernel %s"),
             Map.entry(Images.SAVE_BASE, "save a base"),
             Map.entry(Images.REMOVE_BASE, "remove base %s"),
+            Map.entry(Memories.MARK, "mark a persistent region of VM %s"),
+            Map.entry(Memories.UNMARK, "unmark a persistent region of VM %s"),
+            Map.entry(Memories.COMPACT, "compact the persistent regions of VM %s"),
+            Map.entry(Memories.SAVE, "save the persistent memory of VM %s"),
+            Map.entry(Memories.CHECKPOINT, "create a memory checkpoint of VM %s"),
+            Map.entry(Memories.REMOVE_CHECKPOINT, "remove a memory checkpoint of VM %s"),
+            Map.entry(Memories.ROLL_BACK, "roll back the persistent memory of VM %s"),
             Map.entry(Nodes.INIT, "create a cluster"),
             Map.entry(Nodes.JOIN, "join a cluster"),
             Map.entry(Nodes.ADMIT, "admit a host"),

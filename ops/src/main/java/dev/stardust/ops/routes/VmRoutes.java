@@ -167,7 +167,8 @@ final class VmRoutes {
                         .map(disk -> new Vms.Disk(image(picture, disk.origin()), disk.origin(), disk.readOnly()))
                         .toList(),
                 mounts(spec.extras()),
-                ports(spec, hypervisor));
+                ports(spec, hypervisor),
+                MemoryViews.settings(spec));
     }
 
     /**

@@ -9,6 +9,7 @@ import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.resource.Memories;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Snapshots;
@@ -37,6 +38,7 @@ class RequestPolicyTest {
                 Deployments.class,
                 Guests.class,
                 Images.class,
+                Memories.class,
                 Nodes.class,
                 Snapshots.class,
                 Upkeep.class,

@@ -11,6 +11,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.PersistentMemory;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
 import java.util.List;
@@ -62,6 +63,9 @@ final class VmSteps {
         String name = wanted.spec().name();
         VmEntry before = picture.vms().get(name);
         Placement place = picture.placements().get(name);
+        if (wanted.spec().extras().persistentMemory() != null) {
+            picture.requireLevel(HostEntry.PERSISTENT_MEMORY_LEVEL);
+        }
         if (before == null) {
             requireNewVolumes(wanted);
             return new Step(VmChange.of(name, "", VmChange.Kind.NEW), wanted, null, null);
@@ -84,6 +88,7 @@ final class VmSteps {
                     place);
         }
         requireLocalHostDirectories(wanted, before, place);
+        requireValidMemoryChange(before.spec(), wanted.spec());
         boolean older = SpecChange.hasOtherImages(before, wanted.spec()) && !isOnSnapshotOfOlderVersion(before);
         // A VM that was restored from a snapshot keeps its disks, although they differ from its image.
         boolean renewed = options.update() != null
@@ -250,6 +255,27 @@ final class VmSteps {
         return volume.content() != null
                 && !volume.readOnly()
                 && picture.volumes().containsKey(volume.name());
+    }
+
+    /** A deploy keeps the regions, so they must still fit. A restore or a reset replaces them. */
+    private void requireValidMemoryChange(ResolvedSpec before, ResolvedSpec wanted) {
+        PersistentMemory has = before.extras().persistentMemory();
+        PersistentMemory next = wanted.extras().persistentMemory();
+        String name = before.name();
+        if (next != null && before.id() == null) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot add persistent memory to VM " + name
+                            + ": an older Stardust created the VM without the id that its key needs. Use another name, or remove the VM first with 'stardust rm "
+                            + name + "'");
+        }
+        if (has != null && !options.back() && (next == null || next.maxMib() < has.maxMib())) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot " + (next == null ? "remove" : "shrink") + " the persistent memory of VM " + name
+                            + ": its regions would be lost. Keep a max of at least " + has.maxMib()
+                            + "MiB, or remove the VM first with 'stardust rm " + name + "'");
+        }
     }
 
     /** Refuses host directories on another host, because a deploy does not move an existing VM. */

@@ -25,7 +25,7 @@ import java.util.stream.Collectors;
  * @param volumes the names of its volumes; the VM must run on the host that has them
  * @param liking by host id, a score bonus, as a fraction of the host's memory that counts as additionally free
  * @param shunned the ids of hosts that still hold an earlier VM of the same name
- * @param unfitOn by host id, why the host's CPU cannot run the VM
+ * @param unfitOn by host id, why the host cannot run the VM
  */
 public record Demand(
         String vm,

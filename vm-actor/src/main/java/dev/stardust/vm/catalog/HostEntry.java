@@ -22,6 +22,7 @@ import java.util.Optional;
  * @param level the node's feature level, see {@link #LEVEL}; older versions omit it
  * @param lackedCpus the CPU levels that each hypervisor cannot provide; older versions omit it
  * @param tls the label of the node's {@link TlsStage}; older versions omit it
+ * @param system the operating system, such as {@code macos}; null for Linux, and older versions omit it
  */
 public record HostEntry(
         String name,
@@ -34,7 +35,8 @@ public record HostEntry(
         boolean savesVms,
         int level,
         Map<Hypervisor, List<String>> lackedCpus,
-        String tls) {
+        String tls,
+        String system) {
     /** The feature level with restart and placement rules, fencing, events and garbage collection. */
     public static final int UPKEEP_LEVEL = 1;
 
@@ -54,6 +56,22 @@ public record HostEntry(
         hypervisors = hypervisors == null ? List.of(Hypervisor.KVM) : List.copyOf(hypervisors);
         speaks = Math.max(speaks, WireVersion.FIRST);
         lackedCpus = lackedCpus == null ? Map.of() : Map.copyOf(lackedCpus);
+    }
+
+    /** Creates the entry of a Linux host. */
+    public HostEntry(
+            String name,
+            HostAddress address,
+            int memoryMib,
+            int cpus,
+            List<Hypervisor> hypervisors,
+            boolean linuxOnKvm,
+            int speaks,
+            boolean savesVms,
+            int level,
+            Map<Hypervisor, List<String>> lackedCpus,
+            String tls) {
+        this(name, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, savesVms, level, lackedCpus, tls, null);
     }
 
     /** Creates an entry without CPU or TLS information. */
@@ -98,7 +116,18 @@ public record HostEntry(
     /** Returns a copy with another name. */
     public HostEntry named(String other) {
         return new HostEntry(
-                other, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, savesVms, level, lackedCpus, tls);
+                other,
+                address,
+                memoryMib,
+                cpus,
+                hypervisors,
+                linuxOnKvm,
+                speaks,
+                savesVms,
+                level,
+                lackedCpus,
+                tls,
+                system);
     }
 
     /** Returns the TLS stage that the node had when it last registered. */
@@ -122,10 +151,18 @@ public record HostEntry(
     }
 
     /**
-     * Returns why this host's CPU cannot run that VM, as text that follows the host's name. Empty if it can or if
+     * Returns why this host cannot run that VM, as text that follows the host's name. Empty if it can or if
      * unknown.
      */
     public Optional<String> unfitFor(ResolvedSpec spec) {
+        if (spec.extras().persistentMemory() != null) {
+            if (level < PERSISTENT_MEMORY_LEVEL) {
+                return Optional.of("runs an older Stardust without persistent memory");
+            }
+            if (system != null) {
+                return Optional.of("runs " + system + ", but persistent memory requires a Linux host");
+            }
+        }
         String cpu = spec.cpus().template().label();
         return lacks(runs(spec), cpu)
                 ? Optional.of("lacks the CPU level " + cpu + " on " + runs(spec).label()

@@ -344,7 +344,7 @@ public final class Picture {
         return vm.spec().costMib(on == null ? Hypervisor.AUTO : on.runs(vm.spec()));
     }
 
-    /** Returns why a host's CPU cannot run a VM; see {@link HostEntry#unfitFor}. */
+    /** Returns why a host cannot run a VM; see {@link HostEntry#unfitFor}. */
     public Optional<String> unfit(VmEntry vm, String host) {
         return find(Kind.HOSTS, host).flatMap(on -> on.unfitFor(vm.spec()));
     }

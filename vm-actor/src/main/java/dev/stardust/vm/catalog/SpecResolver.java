@@ -127,6 +127,12 @@ final class SpecResolver {
                 || spec.extras().cd() != null
                 || spec.disks().isEmpty();
         ImageBoot start = other ? null : images.get(spec.disks().get(0).image()).boot();
+        if (start == null && spec.extras().persistentMemory() != null) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "VM " + spec.name()
+                            + " has persistent memory, so it must boot from a Linux image with the guest agent, not from a kernel file or a CD: 'stardust image ls' shows which images boot");
+        }
         boolean forAgent =
                 !spec.workload().equals(Workload.OF_IMAGE) || spec.extras().mounts();
         if (start == null && forAgent) {

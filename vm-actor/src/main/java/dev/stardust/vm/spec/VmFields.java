@@ -84,7 +84,9 @@ final class VmFields {
         List<VmSpec.Network> networks = NetworkFields.read(in, in.has("count"));
         Map<String, JsonNode> devices = devices(in);
         VolumeFields mounts = VolumeFields.read(in, in.has("count"));
-        Extras extras = new Extras(devices, mounts.volumes(), mounts.folders());
+        PersistentMemory persistent = PersistentMemoryFields.read(
+                in, memoryMib, devices.get("balloon").asBoolean());
+        Extras extras = new Extras(devices, mounts.volumes(), mounts.folders(), persistent);
         Rules rules = Rules.read(in);
         boolean strict =
                 in.text("isolation", "shared", ISOLATION, "shared or strict").equals("strict");
