@@ -2,6 +2,7 @@ package dev.stardust.ops.cli;
 
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Images.Kernel;
+import dev.stardust.ops.resource.Named;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,6 +23,7 @@ import picocli.CommandLine.Spec;
         subcommands = {
             KernelCommand.Import.class,
             KernelCommand.Ls.class,
+            KernelCommand.SetKernel.class,
             KernelCommand.SetDefault.class,
             KernelCommand.Remove.class
         })
@@ -109,6 +111,32 @@ final class KernelCommand {
                 table.row(k.name(), k.version(), modules(k), k.origin(), k.sha256(), k.isDefault() ? "yes" : "");
             }
             table.print(out);
+        }
+    }
+
+    @Command(
+            name = "set",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Restart a VM with another kernel.",
+                "The VM keeps its disks and its persistent memory. A stopped VM is started. For Secure Boot, the new initrd is approved, but not a changed command line."
+            },
+            footer = "stardust kernel set cache custom")
+    static final class SetKernel extends ResultCommand<Named> {
+        @Parameters(index = "0", paramLabel = "VM", description = "Name of the VM.")
+        private String vm;
+
+        @Parameters(index = "1", paramLabel = "KERNEL", description = "Name of an imported kernel.")
+        private String kernel;
+
+        @Override
+        Named fetch(ApiClient client) {
+            return Jobs.result(client, Images.SET_KERNEL, new Images.KernelChoice(kernel), "", vm);
+        }
+
+        @Override
+        void show(PrintWriter out, Named changed) {
+            out.println(changed.name());
         }
     }
 

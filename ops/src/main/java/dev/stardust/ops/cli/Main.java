@@ -180,6 +180,7 @@ public final class Main {
         all.put("cluster", ClusterCommand.class);
         all.put("image", ImageCommand.class);
         all.put("kernel", KernelCommand.class);
+        all.put("secure-boot", SecureBootCommand.class);
         all.put("volume", VolumeCommand.class);
         all.put("files", FilesCommand.class);
         all.put("base", BaseCommand.class);

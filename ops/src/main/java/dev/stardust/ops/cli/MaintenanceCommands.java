@@ -139,7 +139,8 @@ final class MaintenanceCommands {
                         "Setting to change (default: show all). rebalance and collect turn automatic rebalancing and garbage collection"
                                 + " on or off. rebalance-after is how long a VM must run on a host before it is moved automatically, collect-after is the"
                                 + " interval between collections, and voter-after is how long a voter may be dead before it is replaced, all in seconds."
-                                + " cpu-baseline is the default CPU model of new VMs.")
+                                + " cpu-baseline is the default CPU model of new VMs."
+                                + " host-secure-boot (on, off) makes Secure Boot require UEFI Secure Boot on the host.")
         private String name;
 
         @Parameters(index = "1", paramLabel = "VALUE", arity = "0..1", description = "New value of the setting.")

@@ -57,6 +57,12 @@ public final class Images {
             Void.class,
             Named.class,
             "Set the default kernel, which boots images that do not specify one.");
+    public static final Operation<KernelChoice, Named> SET_KERNEL = Operation.post(
+                    "/vms/{vm}/kernel",
+                    KernelChoice.class,
+                    Named.class,
+                    "Restart a VM with another kernel, and approve the new initrd for Secure Boot.")
+            .asJob();
     public static final Operation<Void, Named> REMOVE_KERNEL = Operation.delete(
                     "/kernels/{kernel}",
                     Named.class,
@@ -75,6 +81,9 @@ public final class Images {
             "/bases/{base}", Named.class, "Remove a base. VMs that were started from it keep running.");
 
     private Images() {}
+
+    /** The name of the imported kernel that a VM is to boot. */
+    public record KernelChoice(@Needed String kernel) {}
 
     /**
      * A disk image that is stored in the cluster.

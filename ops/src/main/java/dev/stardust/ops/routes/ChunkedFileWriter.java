@@ -6,8 +6,12 @@ import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.manifest.RawFile;
 import dev.stardust.ops.member.Member;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.StoredFile;
+import dev.stardust.vm.image.KernelFile;
+import dev.stardust.vm.secureboot.SignedExecutable;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
@@ -22,6 +26,15 @@ final class ChunkedFileWriter {
 
     ImportResult put(DiskData data, Progress progress) throws IOException {
         return new ImageImporter(member.chunks().tier()).importImage(data, true, progress);
+    }
+
+    /** Stores a kernel with its signed original, unless the cluster has an older node, which would drop the reference. */
+    StoredFile putKernel(KernelFile kernel, Progress progress) throws IOException {
+        StoredFile stored = put(kernel.file(), progress);
+        boolean keep = kernel.original() != null
+                && member.catalog().now().allHaveLevel(HostEntry.PERSISTENT_MEMORY_LEVEL)
+                && SignedExecutable.isSigned(Files.readAllBytes(kernel.original()));
+        return keep ? stored.withSignedOriginal(put(kernel.original(), progress).manifest()) : stored;
     }
 
     StoredFile put(Path file, Progress progress) throws IOException {

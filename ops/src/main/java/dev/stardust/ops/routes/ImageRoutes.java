@@ -220,7 +220,7 @@ final class ImageRoutes {
         ImageBoot boot = plan.boot();
         ImageBoot.Own own = new ImageBoot.Own(
                 plan.own().version(),
-                ring.put(plan.own().file(), Progress.NONE),
+                ring.putKernel(plan.own(), Progress.NONE),
                 ring.put(plan.initrd(), Progress.NONE));
         return new ImageBoot(null, own, boot.root(), boot.rootType(), boot.init(), boot.args(), boot.workload());
     }

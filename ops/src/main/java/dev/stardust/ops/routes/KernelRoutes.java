@@ -32,7 +32,7 @@ import java.util.function.Supplier;
 
 /**
  * Handles the API requests that list, import and remove the Linux kernels that images boot with, and set the default
- * kernel.
+ * kernel or a VM's kernel.
  */
 final class KernelRoutes {
     private static final int MAX_NAME = 40;
@@ -51,6 +51,10 @@ final class KernelRoutes {
         routes.on(Images.KERNELS, call -> list())
                 .on(Images.IMPORT_KERNEL, call -> importKernel(call.body(), call.job()))
                 .on(Images.SET_DEFAULT_KERNEL, call -> setDefault(call.word("kernel")))
+                .on(
+                        Images.SET_KERNEL,
+                        call -> KernelChange.run(
+                                node.get(), call.word("vm"), call.body().kernel()))
                 .on(Images.REMOVE_KERNEL, call -> remove(call.word("kernel"), call.is("force")));
     }
 
@@ -121,7 +125,7 @@ final class KernelRoutes {
             KernelParts parts = KernelParts.of(file, tree, work.path());
             String name = asked != null ? asked : nameOf(parts.version());
             requireNew(picture, name);
-            StoredFile kernel = ring.put(parts.kernel().file(), job::progress);
+            StoredFile kernel = ring.putKernel(parts.kernel(), job::progress);
             StoredFile modules = parts.modules() == null ? null : ring.put(parts.modules(), job::progress);
             String origin = Names.printable(file.getFileName().toString());
             uploads.deleteIfUploaded(file);

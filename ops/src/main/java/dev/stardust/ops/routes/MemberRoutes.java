@@ -23,6 +23,7 @@ public final class MemberRoutes {
         images.addTo(routes);
         new RegistryRoutes(settings, uploads, node, images).addTo(routes);
         new KernelRoutes(settings, uploads, node).addTo(routes);
+        new SecureBootRoutes(node).addTo(routes);
         new BaseRoutes(node).addTo(routes);
         new VolumeRoutes(node).addTo(routes);
         VmRoutes vms = new VmRoutes(node);

@@ -8,6 +8,7 @@ import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Memories;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.resource.SecureBoot;
 import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Vms;
@@ -41,6 +42,7 @@ final class RequestDescriptions {
             Map.entry(Images.REMOVE, "remove image %s"),
             Map.entry(Images.IMPORT_KERNEL, "import a kernel"),
             Map.entry(Images.SET_DEFAULT_KERNEL, "make kernel %s the default"),
+            Map.entry(Images.SET_KERNEL, "change the kernel of VM %s"),
             Map.entry(Images.REMOVE_KERNEL, "remove kernel %s"),
             Map.entry(Images.SAVE_BASE, "save a base"),
             Map.entry(Images.REMOVE_BASE, "remove base %s"),
@@ -58,6 +60,10 @@ final class RequestDescriptions {
             Map.entry(Nodes.READY, "cancel the drain of host %s"),
             Map.entry(Nodes.REMOVE, "remove host %s"),
             Map.entry(Nodes.LEAVE, "leave the cluster"),
+            Map.entry(SecureBoot.TRUST, "trust a Secure Boot certificate"),
+            Map.entry(SecureBoot.ADD_BUILD, "add a signed Stardust build"),
+            Map.entry(SecureBoot.UNTRUST, "untrust certificate or build %s"),
+            Map.entry(SecureBoot.APPROVE, "approve the boot configuration of VM %s"),
             Map.entry(Snapshots.CREATE, "take a snapshot of VM %s"),
             Map.entry(Snapshots.RESTORE, "restore VM %s to a snapshot"),
             Map.entry(Snapshots.RESET, "reset VM %s"),

@@ -34,6 +34,7 @@ import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.StoredBootFile;
 import dev.stardust.vm.spec.Workload;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -128,6 +129,9 @@ final class VmRoutes {
         String manifest = spec.linux().kernel().manifest();
         return picture.kernels().byName().entrySet().stream()
                 .filter(kernel -> kernel.getValue().image().manifest().equals(manifest))
+                // Imports of one kernel may differ only in their signatures.
+                .sorted(Comparator.comparing(
+                        kernel -> !kernel.getValue().image().equals(spec.linux().kernel())))
                 .map(kernel -> kernel.getKey() + " (Linux " + kernel.getValue().version() + ")")
                 .findFirst()
                 .orElse("the kernel in its image");

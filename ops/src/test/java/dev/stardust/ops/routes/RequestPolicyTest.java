@@ -12,6 +12,7 @@ import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Memories;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.resource.SecureBoot;
 import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Uploads;
@@ -40,6 +41,7 @@ class RequestPolicyTest {
                 Images.class,
                 Memories.class,
                 Nodes.class,
+                SecureBoot.class,
                 Snapshots.class,
                 Upkeep.class,
                 Uploads.class,

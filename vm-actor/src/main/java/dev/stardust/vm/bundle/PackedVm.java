@@ -11,6 +11,7 @@ import dev.stardust.hypervisor.memory.MemoryLayout;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.StoredFile;
 import dev.stardust.vm.network.PortForward;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.HealthCheck;
@@ -141,7 +142,9 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
                 vm.strict() || vm.extras().vsock() || !disksAlone,
                 null,
                 disksAlone ? Hypervisor.AUTO : vm.hypervisor(),
-                vm.linux(),
+                vm.linux() == null || vm.hasSecureBoot()
+                        ? vm.linux()
+                        : vm.linux().withoutSignedOriginal(),
                 vm.workload() == null ? null : vm.workload().withSecrets(secretsWithoutPaths(vm.workload())),
                 null,
                 vm.id());
@@ -294,7 +297,8 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
         if (linux != null) {
             Stream.of(linux.kernel(), linux.initrd(), linux.modules())
                     .filter(Objects::nonNull)
-                    .forEach(file -> all.add(new Part(file.manifest(), MOST_BOOT_BYTES)));
+                    .flatMap(StoredFile::manifests)
+                    .forEach(manifest -> all.add(new Part(manifest, MOST_BOOT_BYTES)));
         }
         vm.boot().storedFiles().forEach(file -> all.add(new Part(file.manifest(), MOST_BOOT_BYTES)));
         if (hasMemory()) {

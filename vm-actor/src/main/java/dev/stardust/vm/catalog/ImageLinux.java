@@ -19,6 +19,16 @@ public record ImageLinux(
         String rootType,
         String init,
         String args) {
+    /** Returns a copy that boots an imported kernel. An image's own initrd has the wrong modules, so Stardust's replaces it. */
+    public ImageLinux withKernel(KernelEntry other) {
+        return new ImageLinux(other.image(), null, other.modules(), root, rootType, init, args);
+    }
+
+    /** Returns a copy without the kernel's signed original, which only Secure Boot needs. */
+    public ImageLinux withoutSignedOriginal() {
+        return new ImageLinux(kernel.withSignedOriginal(null), initrd, modules, root, rootType, init, args);
+    }
+
     static ImageLinux of(ImageBoot boot, Kernels kernels, String vm) {
         if (boot.own() != null) {
             return new ImageLinux(

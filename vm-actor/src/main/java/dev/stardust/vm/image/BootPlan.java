@@ -151,7 +151,7 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
                         found.kernel().kernel(), found.kernel().kernel().getParent());
                 // The version inside the kernel takes precedence over its file name.
                 return own.version().isEmpty()
-                        ? new KernelFile(found.kernel().version(), own.file(), own.unpacked())
+                        ? new KernelFile(found.kernel().version(), own.file(), own.unpacked(), own.original())
                         : own;
             } catch (BadKernelException e) {
                 String path = found.kernel().kernel().toString();

@@ -14,11 +14,17 @@ import java.util.Optional;
  * @param version as printed by {@code uname -r}; empty if unknown
  * @param file the kernel
  * @param unpacked whether a bzImage was converted to an ELF file
+ * @param original the bzImage that was converted, or null
  */
-public record KernelFile(String version, Path file, boolean unpacked) {
+public record KernelFile(String version, Path file, boolean unpacked, Path original) {
     private static final String BZ_IMAGE = "bzImage";
     private static final String ELF = "64-bit ELF kernel";
     private static final String PVH = "with PVH entry";
+
+    /** Describes a kernel without its original. */
+    public KernelFile(String version, Path file, boolean unpacked) {
+        this(version, file, unpacked, null);
+    }
 
     /**
      * Validates a kernel and decompresses it if possible.
@@ -47,7 +53,7 @@ public record KernelFile(String version, Path file, boolean unpacked) {
         requireKind(source, BZ_IMAGE);
         String version = image.version().orElse("");
         Optional<Path> elf = image.isUnpackable() ? unpacked(source, image, folder) : Optional.empty();
-        return new KernelFile(version, elf.orElse(source), elf.isPresent());
+        return new KernelFile(version, elf.orElse(source), elf.isPresent(), elf.isPresent() ? source : null);
     }
 
     /** Returns empty if the ELF file has no PVH entry point, which QEMU needs. */

@@ -56,6 +56,11 @@ public final class Certificates {
         return Base64.getEncoder().encodeToString(der(certificate));
     }
 
+    /** Returns the certificate as a PEM block that {@link #parse} reads. */
+    public static String pem(X509Certificate certificate) {
+        return "-----BEGIN CERTIFICATE-----\n" + encode(certificate) + "\n-----END CERTIFICATE-----\n";
+    }
+
     /** Returns the SHA-256 fingerprint in hex. */
     public static String fingerprint(X509Certificate certificate) {
         return Sha256.of(der(certificate));
