@@ -1,17 +1,23 @@
 package dev.stardust.vm.bundle;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.KernelEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.Roots;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.PersistentMemory;
 import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
 import java.util.List;
@@ -25,6 +31,25 @@ class PackedVmTest {
 
     PackedVmTest() throws IOException {
         vm = new BundleSample().vm(1, 1, 10);
+    }
+
+    @Test
+    void signedOriginalIsARootAndIsPackedOnlyForSecureBoot() throws IOException {
+        BundleSample store = new BundleSample();
+        ResolvedSpec vm = store.vm(1, 1, 100);
+        String original = store.content(9, 1, 100);
+        KernelEntry kernel = new KernelEntry("1", vm.linux().kernel().withSignedOriginal(original), null, "");
+        ResolvedSpec plain = vm.withSystem(vm.disks(), vm.linux().withKernel(kernel), vm.workload());
+        ObjectNode secure = (ObjectNode) Json.tree(plain);
+        secure.withObject("/extras")
+                .set("persistentMemory", Json.tree(new PersistentMemory(8, 8, 0, false, 1, true, null)));
+
+        Roots roots = new Roots();
+        roots.add(plain, "web");
+        assertTrue(roots.told().contains("m" + original));
+        assertFalse(PackedVm.of(plain, "", true).chunks(store).contains(ChunkId.ofHex(original)));
+        PackedVm packed = PackedVm.of(Json.read(secure.toString(), ResolvedSpec.class), "", true);
+        assertTrue(PackedVm.ofJson(packed.json(), "file").chunks(store).contains(ChunkId.ofHex(original)));
     }
 
     @Test

@@ -6,10 +6,11 @@ import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.zip.GZIPOutputStream;
 
 /** Builds tiny fake kernels. */
-final class TestKernel {
+public final class TestKernel {
     static final String VERSION = "6.1.0-18-cloud-amd64";
 
     private static final int SETUP_SECTORS = 2;
@@ -48,6 +49,17 @@ final class TestKernel {
         return bzImage(out.toByteArray());
     }
 
+    /** Builds a bzImage that is also a PE executable with one section, so that it can be signed. */
+    public static byte[] efiImageOf(byte[] kernel) throws IOException {
+        byte[] image = bzImageOf(kernel);
+        int section = image.length & -512;
+        ByteBuffer b = ByteBuffer.wrap(Arrays.copyOf(image, 512 + section)).order(ByteOrder.LITTLE_ENDIAN);
+        b.putShort(0, (short) 0x5a4d).putInt(0x3c, 0x40).putInt(0x40, 0x4550);
+        b.putShort(0x44, (short) 0x8664).putShort(0x46, (short) 1).putShort(0x54, (short) 0xa0);
+        b.putShort(0x58, (short) 0x20b).putInt(0x7c, 512).putInt(0x94, 512).putInt(0xc4, 6);
+        return b.putInt(0x108, section).putInt(0x10c, 512).array();
+    }
+
     /** Appends the uncompressed size to a payload. */
     static byte[] sized(byte[] packed, int size) {
         return ByteBuffer.allocate(packed.length + 4)
@@ -58,7 +70,7 @@ final class TestKernel {
     }
 
     /** Builds an ELF kernel with or without a PVH entry point. */
-    static byte[] elf(boolean pvh, int codeBytes) {
+    public static byte[] elf(boolean pvh, int codeBytes) {
         ByteBuffer out = ByteBuffer.allocate(CODE_AT + codeBytes).order(ByteOrder.LITTLE_ENDIAN);
         out.putInt(0x464c457f).put((byte) 2).put((byte) 1).put((byte) 1).position(16);
         out.putShort((short) 2).putShort((short) 62).putInt(1);
