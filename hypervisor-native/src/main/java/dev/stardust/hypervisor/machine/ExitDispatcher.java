@@ -56,7 +56,7 @@ final class ExitDispatcher implements VcpuThread.ExitHandler {
      */
     void panic(PanicPort.Event event) {
         if (event == PanicPort.Event.PANICKED) {
-            failed = "guest panicked";
+            failed = MachineStatus.PANIC;
         }
     }
 

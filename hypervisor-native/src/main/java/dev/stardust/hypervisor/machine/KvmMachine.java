@@ -3,6 +3,7 @@ package dev.stardust.hypervisor.machine;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.GuestMemory;
+import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.hypervisor.virtio.blk.SpaceWatch;
 import java.util.List;
@@ -17,7 +18,7 @@ import org.slf4j.LoggerFactory;
  * own thread. The other methods are synchronous. Calls that use guest memory or the dirty log must return before {@link
  * #destroy()} is called, and fail if they start after it.
  */
-public final class KvmMachine implements LocalMachine {
+public final class KvmMachine implements ExtensibleMachine {
     private static final Logger LOG = LoggerFactory.getLogger(KvmMachine.class);
 
     private final MachineSpec spec;
@@ -174,11 +175,52 @@ public final class KvmMachine implements LocalMachine {
         life.operate("collect the dirty pages of", () -> hardware.slots().collectDirty(into));
     }
 
+    /** Adds a block to the guest's address space, also while it runs. On success the machine owns the block. */
+    public void addMemory(MemoryBlock block) {
+        life.operate("add memory to", () -> hardware.addMemory(block));
+    }
+
+    @Override
+    public List<MemoryBlock> addedMemory() {
+        return memory().blocks().stream().skip(1).toList();
+    }
+
+    @Override
+    public boolean collectDirty(MemoryBlock block, DirtyBitmap into) {
+        return life.operate("collect the dirty pages of", () -> {
+            MemorySlots slots = hardware.slots(block);
+            boolean complete = slots.isLogging();
+            slots.startLog();
+            slots.collectDirty(into);
+            return complete;
+        });
+    }
+
+    @Override
+    public void whilePaused(Runnable task) {
+        life.operate("pause", () -> {
+            if (life.started() && statusNow().phase() != Phase.PAUSED) {
+                halt();
+            }
+            try {
+                task.run();
+            } finally {
+                if (life.running()) {
+                    run();
+                }
+            }
+        });
+    }
+
     private void doResume() {
         if (!life.mustRun()) {
             return;
         }
         life.runs();
+        run();
+    }
+
+    private void run() {
         hardware.prepareToRun();
         vcpus.resume();
         if (!life.running()) {
@@ -190,6 +232,12 @@ public final class KvmMachine implements LocalMachine {
         if (!life.mustPause()) {
             return;
         }
+        halt();
+        hardware.flushSerial();
+        life.paused();
+    }
+
+    private void halt() {
         // Pause the devices first, while the guest still runs, because an in-flight request may be waiting for a disk
         // flush.
         hardware.pauseDevices();
@@ -199,8 +247,6 @@ public final class KvmMachine implements LocalMachine {
             hardware.startDevices();
             throw e;
         }
-        hardware.flushSerial();
-        life.paused();
     }
 
     private void faulted(String device, String message) {

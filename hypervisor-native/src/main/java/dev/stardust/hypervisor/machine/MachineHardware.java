@@ -13,6 +13,7 @@ import dev.stardust.hypervisor.kvm.KvmVcpu;
 import dev.stardust.hypervisor.kvm.KvmVm;
 import dev.stardust.hypervisor.libc.NativeException;
 import dev.stardust.hypervisor.memory.GuestMemory;
+import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.hypervisor.memory.MemoryLayout;
 import dev.stardust.hypervisor.platform.Bus;
 import dev.stardust.hypervisor.platform.FirmwareConfig;
@@ -28,6 +29,7 @@ import dev.stardust.hypervisor.virtio.blk.BlockDevice;
 import dev.stardust.hypervisor.virtio.blk.BlockSettings;
 import dev.stardust.hypervisor.virtio.blk.SpaceWatch;
 import dev.stardust.hypervisor.virtio.scsi.ScsiDevice;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.function.BiConsumer;
@@ -61,7 +63,9 @@ final class MachineHardware implements AutoCloseable {
     private final ExitDispatcher exits;
     private final MachineDevices devices;
     private final List<BlockBackend> backends;
-    private final MemorySlots slots;
+
+    /** The slots of each memory block, in order. */
+    private final List<MemorySlots> slots = new ArrayList<>();
 
     /** Null unless the machine boots from a BIOS. */
     private final BiosHardware bios;
@@ -81,7 +85,7 @@ final class MachineHardware implements AutoCloseable {
         bios = BiosHardware.of(spec, resources);
         MachineCore core = resources.add(cores.apply(MachineCore.Shape.of(spec)));
         memory = core.memory();
-        slots = core.slots();
+        slots.add(core.slots());
         vm = core.vm();
         cpus = core.cpus();
         if (bios != null) {
@@ -220,7 +224,16 @@ final class MachineHardware implements AutoCloseable {
     }
 
     MemorySlots slots() {
-        return slots;
+        return slots.get(0);
+    }
+
+    MemorySlots slots(MemoryBlock block) {
+        return slots.get(memory.blocks().indexOf(block));
+    }
+
+    void addMemory(MemoryBlock block) {
+        slots.add(slots.get(slots.size() - 1).followedBy(block));
+        memory.add(block);
     }
 
     /** Prepares to resume the vCPUs, which must all be parked. */

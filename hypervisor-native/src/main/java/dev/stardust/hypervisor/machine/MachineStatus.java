@@ -12,6 +12,9 @@ public record MachineStatus(Phase phase, String reason, long uptimeMs, long exit
     /** The end reason of a machine whose guest requested a reboot. */
     public static final String RESET = "guest asked for a reset";
 
+    /** The failure reason of a machine whose guest reported a panic. */
+    public static final String PANIC = "guest panicked";
+
     /** The lifecycle phases of a virtual machine. */
     public enum Phase {
         CREATED,

@@ -3,12 +3,13 @@ package dev.stardust.hypervisor.machine;
 import dev.stardust.hypervisor.kvm.KvmVm;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.GuestMemory;
+import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.hypervisor.memory.MemoryRegion;
 import java.nio.ByteBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * Registers guest RAM with KVM, one memory slot per region, and tracks dirty pages. It merges the guest's writes, which
+ * Registers a memory block with KVM, one slot per region, and tracks dirty pages. It merges the guest's writes, which
  * the kernel logs, with the writes of emulated devices, which the kernel does not see.
  */
 final class MemorySlots {
@@ -16,18 +17,29 @@ final class MemorySlots {
     static final int ROM = 0;
 
     private final KvmVm vm;
-    private final GuestMemory memory;
+    private final MemoryBlock memory;
+    private final int previousSlot;
     private UnsafeBuffer kernelBitmap;
 
     /** Registers the RAM regions with the VM. */
     MemorySlots(KvmVm vm, GuestMemory memory) {
+        this(vm, memory.blocks().get(0), ROM);
+    }
+
+    private MemorySlots(KvmVm vm, MemoryBlock memory, int previousSlot) {
+        this.previousSlot = previousSlot;
         this.vm = vm;
         this.memory = memory;
         set(false);
     }
 
+    /** Registers another block in the slots after these. KVM refuses a block that overlaps another. */
+    MemorySlots followedBy(MemoryBlock block) {
+        return new MemorySlots(vm, block, previousSlot + memory.regions().size());
+    }
+
     private void set(boolean logDirty) {
-        int slot = ROM;
+        int slot = previousSlot;
         for (MemoryRegion region : memory.regions()) {
             vm.setMemory(++slot, region, logDirty);
         }
@@ -43,6 +55,10 @@ final class MemorySlots {
         }
     }
 
+    boolean isLogging() {
+        return kernelBitmap != null;
+    }
+
     void stopLog() {
         if (kernelBitmap != null) {
             set(false);
@@ -50,12 +66,12 @@ final class MemorySlots {
         }
     }
 
-    /** Moves the pages logged as dirty into {@code into}, which covers all RAM. */
+    /** Moves the pages logged as dirty into {@code into}, which covers the block. */
     void collectDirty(DirtyBitmap into) {
         if (kernelBitmap == null) {
             throw new MachineException("dirty page tracking has not been started");
         }
-        int slot = ROM;
+        int slot = previousSlot;
         for (MemoryRegion region : memory.regions()) {
             long firstPage = (region.address() - memory.address()) >>> DirtyBitmap.PAGE_SHIFT;
             vm.getDirtyLog(++slot, kernelBitmap, (int) (firstPage / Byte.SIZE));

@@ -38,15 +38,19 @@ public final class ForeignPages {
      * @throws IOException if the process has not mapped the file
      */
     public static ForeignPages of(long pid, Path file, long sizeBytes) throws IOException {
+        return new ForeignPages(pid, find(pid, file.toRealPath().toString()), sizeBytes);
+    }
+
+    /** Returns the address at which a process has mapped the start of the file with that name. */
+    static long find(long pid, String file) throws IOException {
         List<String> maps = Files.readAllLines(Path.of("/proc/" + pid + "/maps"), StandardCharsets.ISO_8859_1);
-        String name =
-                new String(file.toRealPath().toString().getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
+        String name = new String(file.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
         for (String line : maps) {
             if (line.endsWith(" " + name)) {
                 String[] range = line.substring(0, line.indexOf(' ')).split("-", 2);
                 long first = Long.parseUnsignedLong(range[0], 16);
                 if (Long.parseUnsignedLong(line.split(" ", 4)[2], 16) == 0) {
-                    return new ForeignPages(pid, first, sizeBytes);
+                    return first;
                 }
             }
         }

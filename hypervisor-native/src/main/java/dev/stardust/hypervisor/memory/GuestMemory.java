@@ -6,6 +6,7 @@ import dev.stardust.hypervisor.libc.OpenFlags;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import org.agrona.DirectBuffer;
 import org.agrona.MutableDirectBuffer;
@@ -13,9 +14,9 @@ import org.agrona.UnsafeApi;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * A guest's RAM. The host sees it as one contiguous mapping between two inaccessible guard areas. The guest sees it as
- * one or more regions of guest-physical addresses. Code that copies, compares or stores RAM uses page numbers in the
- * host mapping. Device emulation uses guest-physical addresses.
+ * A guest's memory: a list of {@link MemoryBlock}s. The first block is the RAM that the guest boots with, and more can
+ * be added while it runs. Device emulation uses guest-physical addresses, which reach every block. All other methods
+ * refer to the boot RAM, whose pages are numbered by their position in its host mapping.
  *
  * <p>Every access by guest-physical address is bounds-checked. An access outside RAM throws {@link GuestFaultException}
  * and has no effect. Every write through this class marks its pages in {@link #deviceDirty()}, because the kernel's
@@ -32,22 +33,19 @@ public final class GuestMemory implements AutoCloseable {
     /** {@code whence} of lseek(2). */
     private static final int SEEK_END = 2;
 
-    private final MappedMemory mapping;
+    private final MemoryBlock ram;
     private final long address;
-    private final DirtyBitmap deviceDirty;
-    private volatile Backing backing;
 
     /** Empty after close. The array is replaced, never modified. */
-    private volatile MemoryRegion[] regions;
+    private volatile MemoryBlock[] blocks;
 
     private volatile Arrival arrival;
 
     private GuestMemory(MappedMemory mapping, MemoryLayout layout, Backing backing) {
-        this.mapping = mapping;
-        this.backing = backing;
+
         address = mapping.address() + GUARD_BYTES;
-        regions = layout.regions(address);
-        deviceDirty = DirtyBitmap.forBytes(layout.sizeBytes());
+        ram = new MemoryBlock(MemoryBlock.Kind.VOLATILE, mapping, backing, layout.regions(address));
+        blocks = new MemoryBlock[] {ram};
     }
 
     /** Creates zeroed RAM with the layout of Stardust's own hypervisor. */
@@ -118,11 +116,11 @@ public final class GuestMemory implements AutoCloseable {
     }
 
     @FunctionalInterface
-    private interface Overlay {
+    interface Overlay {
         void map(MappedMemory over, long at, long length, int fd);
     }
 
-    private static MappedMemory mapped(int fd, long sizeBytes, Overlay overlay) {
+    static MappedMemory mapped(int fd, long sizeBytes, Overlay overlay) {
         MappedMemory mapping = MappedMemory.reserved(sizeBytes + 2L * GUARD_BYTES);
         try {
             overlay.map(mapping, GUARD_BYTES, sizeBytes, fd);
@@ -143,15 +141,15 @@ public final class GuestMemory implements AutoCloseable {
     public void beginAs(int fd) {
         long sizeBytes = sizeBytes();
         long found = Libc.check(Libc.C.lseek(fd, 0, SEEK_END), "reading the size of the guest's memory file");
-        if (found != sizeBytes || backing.file() < 0) {
+        if (found != sizeBytes || ram.file() < 0) {
             throw new IllegalArgumentException("cannot map a file of " + found + " bytes as guest RAM of " + sizeBytes
                     + " bytes: the sizes must match, and the VM must not be a clone");
         }
         DirtyBitmap data = DirtyBitmap.forBytes(sizeBytes);
         TouchedPages.ofFile(fd, sizeBytes, data);
-        mapping.overlayCopyOnWrite(GUARD_BYTES, sizeBytes, fd);
-        Backing before = backing;
-        backing = new BaseBacking(mapping, GUARD_BYTES, sizeBytes, data);
+        ram.mapping.overlayCopyOnWrite(GUARD_BYTES, sizeBytes, fd);
+        Backing before = ram.backing;
+        ram.backing = new BaseBacking(ram.mapping, GUARD_BYTES, sizeBytes, data);
         before.close();
     }
 
@@ -160,13 +158,21 @@ public final class GuestMemory implements AutoCloseable {
         arrival = bringer;
     }
 
-    /** Size of all RAM; zero once closed. */
+    /** Returns all blocks, starting with the boot RAM. */
+    public List<MemoryBlock> blocks() {
+        return List.of(blocks);
+    }
+
+    /** Adds a block, which must not overlap another. It is closed with this memory. */
+    public synchronized void add(MemoryBlock block) {
+        MemoryBlock[] more = Arrays.copyOf(blocks, blocks.length + 1);
+        more[more.length - 1] = block;
+        blocks = more;
+    }
+
+    /** Size of the boot RAM; zero once closed. */
     public long sizeBytes() {
-        long sum = 0;
-        for (MemoryRegion region : regions) {
-            sum += region.sizeBytes();
-        }
-        return sum;
+        return blocks.length == 0 ? 0 : ram.sizeBytes();
     }
 
     /** Returns the start address of the contiguous mapping in this process. */
@@ -176,12 +182,12 @@ public final class GuestMemory implements AutoCloseable {
 
     /** Returns the guest-physical regions in ascending order, which is also their order in the host mapping. */
     public List<MemoryRegion> regions() {
-        return List.of(regions);
+        return blocks.length == 0 ? List.of() : ram.regions();
     }
 
     /** Returns the size of the contiguous RAM at guest-physical address 0, where boot data is loaded. */
     public long lowBytes() {
-        return regions[0].sizeBytes();
+        return ram.regions[0].sizeBytes();
     }
 
     /**
@@ -189,7 +195,7 @@ public final class GuestMemory implements AutoCloseable {
      * the RAM cannot be shared.
      */
     public String path() {
-        return backing.path();
+        return ram.path();
     }
 
     /**
@@ -197,12 +203,12 @@ public final class GuestMemory implements AutoCloseable {
      * object keeps ownership.
      */
     public int file() {
-        return backing.file();
+        return ram.file();
     }
 
     /** Pages that this process wrote on the guest's behalf. */
     public DirtyBitmap deviceDirty() {
-        return deviceDirty;
+        return ram.deviceDirty();
     }
 
     /**
@@ -210,7 +216,7 @@ public final class GuestMemory implements AutoCloseable {
      * concurrently written page may be missed, so start dirty page tracking first.
      */
     public void addTouched(DirtyBitmap into) {
-        backing.addTouched(into);
+        ram.addTouched(into);
     }
 
     /**
@@ -237,7 +243,8 @@ public final class GuestMemory implements AutoCloseable {
     }
 
     private long freeRange(long guestAddress, long length, boolean needsZeros) {
-        long at = checkedAddress(guestAddress, length) - address;
+        MemoryBlock block = blockOf(guestAddress, length);
+        long at = block.translate(guestAddress, length) - block.address();
         long pageMask = -DirtyBitmap.PAGE_SIZE;
         long from = (at + DirtyBitmap.PAGE_SIZE - 1) & pageMask;
         long bytes = ((at + length) & pageMask) - from;
@@ -246,12 +253,11 @@ public final class GuestMemory implements AutoCloseable {
         if (bytes <= 0 || (arrival != null && !arrival.isWhole())) {
             return 0;
         }
-        if (!needsZeros) {
-            backing.release(from, bytes);
-        } else if (!backing.discard(from, bytes)) {
-            return 0;
+        if (needsZeros) {
+            return block.discard(from, bytes) ? bytes : 0;
         }
-        deviceDirty.setBytes(from, bytes);
+        block.backing.release(from, bytes);
+        block.deviceDirty().setBytes(from, bytes);
         return bytes;
     }
 
@@ -260,8 +266,8 @@ public final class GuestMemory implements AutoCloseable {
      * region's end.
      */
     public boolean contains(long guestAddress, long length) {
-        for (MemoryRegion region : regions) {
-            if (region.contains(guestAddress, length)) {
+        for (MemoryBlock block : blocks) {
+            if (block.translate(guestAddress, length) != 0) {
                 return true;
             }
         }
@@ -275,9 +281,19 @@ public final class GuestMemory implements AutoCloseable {
      * @throws GuestFaultException if the range is not in RAM
      */
     public long checkedAddress(long guestAddress, long length) {
-        for (MemoryRegion region : regions) {
-            if (region.contains(guestAddress, length)) {
-                return region.address() + (guestAddress - region.guestAddress());
+        for (MemoryBlock block : blocks) {
+            long translated = block.translate(guestAddress, length);
+            if (translated != 0) {
+                return translated;
+            }
+        }
+        throw new GuestFaultException(guestAddress, length, sizeBytes());
+    }
+
+    private MemoryBlock blockOf(long guestAddress, long length) {
+        for (MemoryBlock block : blocks) {
+            if (block.translate(guestAddress, length) != 0) {
+                return block;
             }
         }
         throw new GuestFaultException(guestAddress, length, sizeBytes());
@@ -287,7 +303,8 @@ public final class GuestMemory implements AutoCloseable {
      * Marks a range as dirty. Call this after the write, so that the thread that collects the dirty bit sees the data.
      */
     public void markDirty(long guestAddress, long length) {
-        deviceDirty.setBytes(checkedAddress(guestAddress, length) - address, length);
+        MemoryBlock block = blockOf(guestAddress, length);
+        block.deviceDirty().setBytes(block.translate(guestAddress, length) - block.address(), length);
     }
 
     public int getU8(long guestAddress) {
@@ -366,12 +383,12 @@ public final class GuestMemory implements AutoCloseable {
 
     @Override
     public void close() {
-        regions = new MemoryRegion[0];
+        List<MemoryBlock> all = blocks();
+        blocks = new MemoryBlock[0];
         if (arrival != null) {
             arrival.close();
         }
-        mapping.close();
-        backing.close();
+        all.forEach(MemoryBlock::close);
     }
 
     /**
@@ -379,8 +396,8 @@ public final class GuestMemory implements AutoCloseable {
      * unchanged.
      */
     public void revert() {
-        if (backing instanceof BaseBacking) {
-            mapping.drop(GUARD_BYTES, sizeBytes());
+        if (ram.backing instanceof BaseBacking) {
+            ram.mapping.drop(GUARD_BYTES, sizeBytes());
         }
     }
 }

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 
 /**
  * The host memory usage of a process, read from proc(5). Shared pages are divided among the processes that map them
@@ -54,8 +55,12 @@ public record ProcessMemory(long guestBytes, long otherBytes) {
     /** Returns the bytes of host memory that one guest's RAM uses in this process. */
     public static long here(GuestMemory guest) throws IOException {
         long[] bytes = new long[1];
-        long end = guest.address() + guest.sizeBytes();
-        visit("self", (begin, name, share) -> bytes[0] += begin >= guest.address() && begin < end ? share : 0);
+        List<MemoryBlock> blocks = guest.blocks();
+        visit("self", (begin, name, share) -> {
+            for (MemoryBlock block : blocks) {
+                bytes[0] += begin >= block.address() && begin < block.address() + block.sizeBytes() ? share : 0;
+            }
+        });
         return bytes[0];
     }
 

@@ -11,6 +11,7 @@ import dev.stardust.migration.page.PageApplier;
 import dev.stardust.migration.page.PageFrameException;
 import dev.stardust.migration.page.PageRange;
 import dev.stardust.vm.worker.HostedMachine;
+import dev.stardust.vm.worker.MemoryTransfer;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteOrder;
@@ -35,6 +36,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
     private final TargetLog log;
     private final TargetLog logTimes;
     private final MachineDisk[] volumes;
+    private final List<MemoryTransfer> blocks;
     private final List<Sync> files = new ArrayList<>();
     private final ThreadPoolExecutor syncer;
     private boolean handedOver;
@@ -53,6 +55,8 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
 
     IncomingGuest(HostedMachine vm, LocalMachine machine, MigrationOps.ReceiveStart asked) throws IOException {
         this.machine = machine;
+        blocks = vm.blocks();
+        blocks.forEach(block -> files.add(block::sync));
         volumes = vm.disks().stream().map(SourceDisks::writable).toArray(MachineDisk[]::new);
         long[] diskBlocks = new long[volumes.length];
         for (int i = 0; i < volumes.length; i++) {
@@ -102,6 +106,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
                 case StreamKind.LOG_TIMES -> append(logTimes, buffer, offset, length);
                 case StreamKind.LOG_TIMES_RESET -> logTimes.reset();
                 case StreamKind.LOG_RESET -> log.reset();
+                case StreamKind.BLOCK -> receiveBlock(buffer, offset, length);
                 case StreamKind.HAND_OVER -> handedOver = true;
                 case StreamKind.AS_LEFT -> startFromCachedMemory();
                 default -> throw new PageFrameException("received a frame of unknown kind " + kind);
@@ -148,6 +153,15 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
         log.append(at, buffer, offset + StreamKind.LOG_HEADER_LENGTH, bytes);
     }
 
+    private void receiveBlock(DirectBuffer buffer, int offset, int length) throws IOException {
+        int bytes = length - StreamKind.LOG_HEADER_LENGTH;
+        long number = bytes < 0 ? -1 : buffer.getLong(offset + StreamKind.KIND_LENGTH, ByteOrder.LITTLE_ENDIAN);
+        if (number < 0 || number >= blocks.size() || bytes > MemoryTransfer.MAX_PIECE_BYTES) {
+            throw new PageFrameException("received an invalid frame for memory block " + number);
+        }
+        blocks.get((int) number).receive(buffer, offset + StreamKind.LOG_HEADER_LENGTH, bytes);
+    }
+
     private void writeBlock(int disk, long block, long address) {
         try {
             volumes[disk].writeBlock(block, address);
@@ -160,6 +174,9 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
     void requireComplete() {
         if (!applier.isComplete()) {
             throw new PageFrameException("the stream ended after " + applier.rounds() + " rounds, before the last one");
+        }
+        if (!blocks.stream().allMatch(MemoryTransfer::isReceived)) {
+            throw new PageFrameException("the stream ended before the persistent memory was complete");
         }
     }
 

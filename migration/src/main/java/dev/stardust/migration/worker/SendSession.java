@@ -23,9 +23,11 @@ import dev.stardust.migration.worker.MigrationOps.Handover;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.disk.VolumeBlockBackend;
 import dev.stardust.vm.worker.HostedMachine;
+import dev.stardust.vm.worker.MemoryTransfer;
 import dev.stardust.vm.worker.WorkerException;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -66,6 +68,7 @@ final class SendSession {
     private final SessionResources resources = new SessionResources();
     private PageEncoder encoder;
     private SourceDisks disks;
+    private final List<MemoryTransfer.Sender> blocks = new ArrayList<>();
     private SourceLog log;
 
     /** Null if the target is too old to accept them. */
@@ -257,12 +260,15 @@ final class SendSession {
         encoder.untouched(pending.pages() - pending.cardinality());
         disks = resources.add(new SourceDisks(vm.disks()));
         out.awaitTarget();
+        for (MemoryTransfer block : vm.blocks()) {
+            blocks.add(resources.add(block.send(out.block(blocks.size()))));
+        }
     }
 
     private RoundStats sendRound(int number, Slowing slowing) throws IOException {
         long beganNs = System.nanoTime();
         long bytesBefore = out.bytes();
-        sendPending(number, slowing);
+        sendPending(number, slowing, false);
         RoundCounts counts = encoder.endRound(number, false);
         // Wait for the target to catch up, so that its work does not add to the downtime. A few bytes can refer to GiB
         // of pages to copy, and the target waits for its QEMU to start at the end of the first round.
@@ -272,7 +278,9 @@ final class SendSession {
             out.awaitTaken();
         }
         machine.collectDirty(pending);
-        long dirty = pending.cardinality() + disks.collect();
+        long dirty = pending.cardinality()
+                + disks.collect()
+                + blocks.stream().mapToLong(MemoryTransfer.Sender::dirtyPages).sum();
         return stats(number, counts, bytesBefore, beganNs, dirty);
     }
 
@@ -287,7 +295,7 @@ final class SendSession {
         for (BlockBackend volume : replicated) {
             volume.flush();
         }
-        sendPending(number, null);
+        sendPending(number, null, true);
         encoder.state(state);
         // Volume replicas follow the cluster state, so a guest with a replicated volume must wait for the commit.
         if (takesOver && replicated.isEmpty()) {
@@ -306,7 +314,7 @@ final class SendSession {
     }
 
     /** @param slowing the throttling; null for none */
-    private void sendPending(int round, Slowing slowing) throws IOException {
+    private void sendPending(int round, Slowing slowing, boolean last) throws IOException {
         machine.collectDirty(pending);
         meter = new RoundMeter(round, pending.cardinality() + disks.collect(), encoder::taken);
         // Throttle only after collecting writes, because a paused guest may report all pages as dirty.
@@ -315,6 +323,13 @@ final class SendSession {
             encoder.pages(pending);
             pending.clear();
             disks.send(encoder);
+            for (MemoryTransfer.Sender block : blocks) {
+                if (last) {
+                    block.finish();
+                } else {
+                    block.round();
+                }
+            }
         }
         log.sendNew(out);
         if (logTimes != null) {

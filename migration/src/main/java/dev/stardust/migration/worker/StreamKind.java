@@ -29,6 +29,9 @@ final class StreamKind {
     /** Like {@link #LOG_RESET}, for the log's timestamp file. */
     static final byte LOG_TIMES_RESET = 6;
 
+    /** The 64-bit number of an added memory block follows, then the next bytes of that block's transfer. */
+    static final byte BLOCK = 7;
+
     static final int KIND_LENGTH = 1;
     static final int LOG_HEADER_LENGTH = KIND_LENGTH + Long.BYTES;
 
@@ -38,12 +41,12 @@ final class StreamKind {
     private StreamKind() {}
 
     /** Writes a frame's header and returns its length. */
-    static int putHeader(MutableDirectBuffer buffer, int at, byte kind, long logOffset) {
+    static int putHeader(MutableDirectBuffer buffer, int at, byte kind, long argument) {
         buffer.putByte(at, kind);
-        if (kind != LOG && kind != LOG_TIMES) {
+        if (kind != LOG && kind != LOG_TIMES && kind != BLOCK) {
             return KIND_LENGTH;
         }
-        buffer.putLong(at + KIND_LENGTH, logOffset, LITTLE_ENDIAN);
+        buffer.putLong(at + KIND_LENGTH, argument, LITTLE_ENDIAN);
         return LOG_HEADER_LENGTH;
     }
 }

@@ -6,6 +6,7 @@ import dev.stardust.cluster.stream.StreamException.Reason;
 import dev.stardust.cluster.stream.StreamIdle;
 import dev.stardust.cluster.stream.StreamSender;
 import dev.stardust.migration.page.FrameSink;
+import dev.stardust.vm.worker.MemoryTransfer;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -37,7 +38,7 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
     private volatile boolean cancelled;
 
     private byte kind;
-    private long logOffset;
+    private long headerArgument;
     private DirectBuffer source;
     private int sourceOffset;
     private int length;
@@ -92,7 +93,7 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
     @Override
     public void log(long at, DirectBuffer buffer, int bytes) {
         kind = StreamKind.LOG;
-        logOffset = at;
+        headerArgument = at;
         send(StreamKind.LOG_HEADER_LENGTH, buffer, 0, bytes);
     }
 
@@ -110,7 +111,7 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
             @Override
             public void log(long at, DirectBuffer buffer, int bytes) {
                 kind = StreamKind.LOG_TIMES;
-                logOffset = at;
+                headerArgument = at;
                 send(StreamKind.LOG_HEADER_LENGTH, buffer, 0, bytes);
             }
 
@@ -119,6 +120,15 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
                 kind = StreamKind.LOG_TIMES_RESET;
                 send(StreamKind.KIND_LENGTH, NOTHING, 0, 0);
             }
+        };
+    }
+
+    /** Returns the sink for an added memory block. */
+    MemoryTransfer.Sink block(int number) {
+        return (buffer, offset, bytes) -> {
+            kind = StreamKind.BLOCK;
+            headerArgument = number;
+            send(StreamKind.LOG_HEADER_LENGTH, buffer, offset, bytes);
         };
     }
 
@@ -164,7 +174,7 @@ final class StreamOut implements FrameSink, LogSink, PayloadWriter {
 
     @Override
     public void write(MutableDirectBuffer buffer, int offset) {
-        int headerLength = StreamKind.putHeader(buffer, offset, kind, logOffset);
+        int headerLength = StreamKind.putHeader(buffer, offset, kind, headerArgument);
         buffer.putBytes(offset + headerLength, source, sourceOffset, length);
     }
 

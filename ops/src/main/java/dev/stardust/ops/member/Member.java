@@ -134,7 +134,7 @@ public final class Member implements AutoCloseable {
         storage = new StorageRuntime(this, ChunkPeers.of(directory, () -> node.classicSystem()), components);
         vms = new VmRuntime(this, storage, launcher, workerMain, probe, components);
         keepers = new Keepers(hostId, data, catalog, vms.workers(), HostSystem.IS_LINUX && launcher.startsProcesses());
-        vms.resume(keepers);
+        vms.resume(keepers, components);
 
         lease.acquire(hostEntry(), keepers.fence());
         components.add(this::releaseLease);

@@ -30,6 +30,8 @@ import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.network.HostNetwork;
 import dev.stardust.vm.network.NetworkSettings;
 import dev.stardust.vm.network.ProcessRunner;
+import dev.stardust.vm.persistence.MemoryHost;
+import dev.stardust.vm.persistence.PersistentMemories;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.worker.WorkerLauncher;
@@ -147,7 +149,11 @@ final class VmRuntime {
     }
 
     /** Deletes the leftovers of VMs that no longer run, and takes over the VMs that still do. */
-    void resume(Keepers keepers) throws IOException {
+    void resume(Keepers keepers, Components components) throws IOException {
+        PersistentMemories memories = components.add(new PersistentMemories(new MemoryHost(
+                hostId, settings.data(), member.catalog(), storage.chunks(), member.keys(), keepers.events())));
+        vmHost.enable(memories);
+        storage.machineEvents().onMemorySaved(memories::saved);
         vmHost.lookedAfterBy(new CatalogCare(hostId, member.catalog(), keepers.fence(), keepers.events()), replicas);
         vmHost.removeLeftovers(running);
         vmHost.resume(running);

@@ -10,9 +10,11 @@ import dev.stardust.vm.actor.FirstReads;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.disk.MissedExtents;
 import dev.stardust.vm.disk.Outbox;
+import dev.stardust.vm.persistence.worker.MemoryOps;
 import dev.stardust.vm.worker.DeviceFault;
 import dev.stardust.vm.worker.MachineInfo;
 import dev.stardust.vm.worker.WorkersListener;
+import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
@@ -27,6 +29,7 @@ final class WorkerEventRouter implements WorkersListener {
     private final DiskMender mender;
     private final FirstReads firstReads;
     private volatile Runnable outbox = () -> {};
+    private volatile Consumer<String> memorySaved = vm -> {};
 
     /** The arguments are notified of disk reads that find data missing or corrupt. */
     WorkerEventRouter(SharedDisks shared, DiskArrivals arrivals, DiskMender mender, FirstReads firstReads) {
@@ -34,6 +37,10 @@ final class WorkerEventRouter implements WorkersListener {
         this.shared = shared;
         this.arrivals = arrivals;
         this.firstReads = firstReads;
+    }
+
+    void onMemorySaved(Consumer<String> listener) {
+        memorySaved = listener;
     }
 
     void onOutbox(Runnable look) {
@@ -83,6 +90,8 @@ final class WorkerEventRouter implements WorkersListener {
             MissedExtents.pass(body, mender::mend);
         } else if (name.equals(Outbox.EVENT)) {
             outbox.run();
+        } else if (name.equals(MemoryOps.SAVED_EVENT)) {
+            memorySaved.accept(body.path("vm").asText());
         } else if (to != null && name.equals(MigrationOps.PAUSED_EVENT)) {
             to.tell(new Migrations.GuestPaused(body.path("vm").asText()));
         }

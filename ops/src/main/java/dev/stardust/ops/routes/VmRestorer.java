@@ -12,11 +12,14 @@ import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.scheduler.actor.DeploymentPlan;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.spec.StoredSave;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -82,7 +85,11 @@ final class VmRestorer {
 
     CompletionStage<Restored> reset(String vm, Snapshots.Reset request, Job job) {
         // A failover from one of the earlier snapshots would undo the reset.
-        UnaryOperator<VmEntry> reset = entry -> entry.asMade().at(null);
+        UnaryOperator<VmEntry> reset = entry -> {
+            ResolvedSpec made = entry.asMade().spec();
+            StoredSave regions = Objects.requireNonNullElse(made.extras().regions(), StoredSave.EMPTY);
+            return entry.asMade().with(made.withRegions(regions)).at(null);
+        };
         return saveCurrentState(vm, "its initial state", request.forget(), reset)
                 .thenCompose(kept -> recreate(vm, reset, job).thenApply(done -> new Restored(vm, null, kept)));
     }

@@ -128,7 +128,14 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
 
     /** Returns the operations that delete a VM from the cluster state. */
     static List<Op> deleteOps(String vm) {
-        return Stream.of(Kind.VMS, Kind.PLACEMENTS, Kind.MIGRATIONS, Kind.BOOKINGS, Kind.GUARDS, Kind.ARRIVALS)
+        return Stream.of(
+                        Kind.VMS,
+                        Kind.PLACEMENTS,
+                        Kind.MIGRATIONS,
+                        Kind.BOOKINGS,
+                        Kind.GUARDS,
+                        Kind.ARRIVALS,
+                        Kind.MEMORIES)
                 .map(kind -> kind.delete(vm))
                 .toList();
     }

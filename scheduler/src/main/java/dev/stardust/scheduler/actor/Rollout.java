@@ -339,6 +339,7 @@ final class Rollout {
         for (Step step : steps) {
             if (step.before() == null && step.in(now).isPresent()) {
                 ops.add(Kind.VMS.delete(step.vm()));
+                ops.add(Kind.MEMORIES.delete(step.vm()));
                 ops.add(Kind.PLACEMENTS.delete(step.vm()));
                 ops.add(Kind.GUARDS.delete(step.vm()));
             }

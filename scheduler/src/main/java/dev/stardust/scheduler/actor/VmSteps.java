@@ -222,7 +222,7 @@ final class VmSteps {
     }
 
     /**
-     * A disk reset keeps the volumes. The snapshot's memory then no longer matches them, so the VM boots instead of
+     * A disk reset keeps the volumes and the persistent memory. The snapshot's memory then no longer matches them, so the VM boots instead of
      * resuming.
      */
     private VmEntry keepingVolumes(VmEntry wanted) {
@@ -230,7 +230,9 @@ final class VmSteps {
         List<VolumeMount> kept = all.stream()
                 .map(volume -> overwrites(volume) ? volume.now(null) : volume)
                 .toList();
-        return kept.equals(all) ? wanted : wanted.with(wanted.spec().booting().withVolumes(kept));
+        return kept.equals(all) && wanted.spec().extras().regions() == null
+                ? wanted
+                : wanted.with(wanted.spec().booting().withVolumes(kept).withRegions(null));
     }
 
     /**

@@ -14,6 +14,7 @@ import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.spec.PersistentMemory;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.VolumeMount;
 import java.time.Duration;
@@ -143,7 +144,7 @@ public final class FailoverPlan {
     private static VmEntry restarted(VmEntry entry) {
         // A restored VM would otherwise resume the memory of an older revision.
         VmEntry next = names(entry.spec()).containsAll(names(entry.updated().spec())) ? entry.updated() : entry;
-        return next.spec().extras().volumes().isEmpty()
+        return next.spec().extras().volumes().isEmpty() && !hasReplicatedMemory(next)
                 ? next
                 : next.with(onReplicas(next.spec().booting(), next));
     }
@@ -207,12 +208,17 @@ public final class FailoverPlan {
         return fits ? Optional.of(latest) : Optional.empty();
     }
 
+    private static boolean hasReplicatedMemory(VmEntry vm) {
+        PersistentMemory memory = vm.spec().extras().persistentMemory();
+        return memory != null && memory.replicated();
+    }
+
     private static List<String> names(ResolvedSpec vm) {
         return vm.extras().volumes().stream().map(VolumeMount::name).toList();
     }
 
     /**
-     * Uses the replicas of replicated volumes. They are newer than any saved memory, so the VM then boots instead of
+     * Uses the replicas of volumes and persistent memory. They are newer than any saved memory, so the VM then boots instead of
      * resuming.
      */
     private static ResolvedSpec onReplicas(ResolvedSpec spec, VmEntry wanted) {
@@ -223,7 +229,7 @@ public final class FailoverPlan {
                 volumes.set(i, now.now(null));
             }
         }
-        boolean any = volumes.stream().anyMatch(volume -> volume.replicated() != null);
+        boolean any = hasReplicatedMemory(wanted) || volumes.stream().anyMatch(volume -> volume.replicated() != null);
         return any ? spec.booting().withVolumes(volumes) : spec;
     }
 

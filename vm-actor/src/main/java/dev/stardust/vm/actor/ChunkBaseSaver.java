@@ -4,6 +4,7 @@ import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.vm.catalog.BaseEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.persistence.PersistentMemories;
 import dev.stardust.vm.snapshot.PauseHooks;
 import dev.stardust.vm.snapshot.Snapshot;
 import dev.stardust.vm.snapshot.SnapshotHost;
@@ -14,6 +15,7 @@ import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.volume.VolumeContents;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.nio.file.Path;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
@@ -58,6 +60,11 @@ public final class ChunkBaseSaver implements BaseSaver {
         @Override
         public Path serialLog(String vm) {
             return logs.file(vm);
+        }
+
+        @Override
+        public Optional<PersistentMemories> persistentMemories() {
+            return host.persistentMemories();
         }
     }
 

@@ -182,6 +182,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     private final VolumeLocks volumes;
     private final SnapshotRequestHandler snapshotRequests;
     private final GuestTracker guestTracker;
+    private final MemoryRequestHandler memoryRequests;
     private boolean ready;
 
     private HostActor(
@@ -200,6 +201,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         this.snapshots = bases;
         this.machines = machines;
         volumes = new VolumeLocks(host, bases, vms);
+        memoryRequests = new MemoryRequestHandler(host, guests.agents());
         snapshotRequests = new SnapshotRequestHandler(bases, volumes, guests.agents());
         guestRequests = new GuestRequestHandler(hostId, host, vms, this::running, logs, consoles, guests);
         guestTracker =
@@ -237,6 +239,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                 .onMessage(
                         SaveBase.class,
                         m -> handled(() -> snapshotRequests.handle(m, vms.get(m.vm()), running(m.vm()))))
+                .onMessage(MemoryRequest.class, m -> handled(() -> memoryRequests.handle(m, vms.get(m.vm()))))
                 .onMessage(SetBalloon.class, this::onSetBalloon)
                 .onMessage(DeviceFaulted.class, this::onDeviceFaulted)
                 .onMessage(TakeUp.class, this::onTakeUp)
@@ -378,12 +381,12 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         return askGuest(
                 m.vm(),
                 "resize the memory balloon of",
-                machine -> machine.tell("balloon", m.targetMib() * BYTES_PER_MIB),
+                machine -> memoryRequests.setBalloon(vms.get(m.vm()), machine, m.targetMib() * BYTES_PER_MIB),
                 m.replyTo()::tell);
     }
 
     private Behavior<Command> askGuest(
-            String vm, String action, Function<RemoteMachine, CompletionStage<Void>> what, Consumer<VmReply> reply) {
+            String vm, String action, Function<RemoteMachine, CompletionStage<?>> what, Consumer<VmReply> reply) {
         Optional<RemoteMachine> machine = running(vm);
         if (machine.isEmpty()) {
             reply.accept(

@@ -122,7 +122,9 @@ public final class LeftMemories implements AutoCloseable {
      * be guessed.
      */
     private static boolean hasSecrets(ResolvedSpec vm) {
-        return vm.workload() != null && !vm.workload().secrets().isEmpty();
+        // The RAM of a VM with persistent memory may hold copies of its regions.
+        return vm.extras().persistentMemory() != null
+                || (vm.workload() != null && !vm.workload().secrets().isEmpty());
     }
 
     /** Returns the prefix of the VM's file name. It differs from that of any earlier or later VM with the same name. */

@@ -2,12 +2,14 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SavedState;
 import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.network.HostNetwork;
+import dev.stardust.vm.persistence.PersistentMemories;
 import dev.stardust.vm.snapshot.Snapshotter;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.VolumeMount;
@@ -39,6 +41,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -67,6 +70,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
 
     private final BlockingTasks blocking;
     private volatile Care care = Care.NONE;
+    private volatile Optional<PersistentMemories> persistent = Optional.empty();
     private volatile Optional<VolumeReplicator> replicas = Optional.empty();
 
     /**
@@ -146,7 +150,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     private final class SpareHost implements MachineStarter.Host {
         @Override
         public PlacedVm placeSpare(ResolvedSpec spare) {
-            return placed(VmRecord.of(spare.name(), spare, 0, VmState.STARTING, ""));
+            return placed(VmRecord.of(spare.name(), spare, 0, VmState.STARTING, ""), null);
         }
 
         @Override
@@ -159,6 +163,16 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     public void lookedAfterBy(Care rules, Replicas copies) {
         care = rules;
         replicas = Optional.of(copies.replicator());
+    }
+
+    /** Enables persistent memory. */
+    public void enable(PersistentMemories service) {
+        persistent = Optional.of(service);
+    }
+
+    @Override
+    public Optional<PersistentMemories> persistentMemories() {
+        return persistent;
     }
 
     Optional<VolumeReplicator> replicas() {
@@ -225,7 +239,17 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     public CompletionStage<RemoteMachine> boot(VmRecord record) {
         return blocking.run(() -> requireFreePorts(record.spec()))
                 .thenCompose(free -> synchronizeReplicas(record))
-                .thenCompose(synced -> starter.start(placed(record), StartSource.of(record.spec())));
+                .thenCompose(synced -> start(record, StartSource.of(record.spec())));
+    }
+
+    private CompletionStage<RemoteMachine> start(VmRecord record, StartSource source) {
+        if (record.spec().extras().persistentMemory() == null) {
+            return starter.start(placed(record, null), source);
+        }
+        return persistent
+                .orElseThrow()
+                .prepare(record.spec(), source)
+                .thenCompose(fill -> starter.start(placed(record, fill), source));
     }
 
     private void requireFreePorts(ResolvedSpec spec) throws IOException {
@@ -242,13 +266,13 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                 .orElse(CompletableFuture.completedStage(null));
     }
 
-    private PlacedVm placed(VmRecord record) {
-        return new PlacedVm(record.name(), record.epoch(), record.spec(), () -> care.permit(record));
+    private PlacedVm placed(VmRecord record, Function<RemoteMachine, CompletionStage<?>> fillMemory) {
+        return new PlacedVm(record.name(), record.epoch(), record.spec(), () -> care.permit(record), fillMemory);
     }
 
     @Override
     public CompletionStage<RemoteMachine> incoming(VmRecord record, String tag) {
-        return starter.start(placed(record), StartSource.incoming(record.spec(), tag));
+        return start(record, StartSource.incoming(record.spec(), tag));
     }
 
     @Override
@@ -283,7 +307,10 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
 
     @Override
     public String remark(String vm) {
-        return networks.warning(vm);
+        return persistent
+                .map(service -> service.warning(vm))
+                .filter(text -> !text.isEmpty())
+                .orElseGet(() -> networks.warning(vm));
     }
 
     @Override
@@ -301,6 +328,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     @Override
     public CompletionStage<Void> refill(ResolvedSpec spec) {
         return blocking.run(() -> {
+            persistent.ifPresent(service -> service.replace(spec));
             for (VolumeMount volume : spec.extras().volumes()) {
                 if (volume.content() != null && !volume.readOnly()) {
                     replicas.ifPresent(copies ->
@@ -322,6 +350,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     }
 
     private void forget(String vm) throws IOException {
+        persistent.ifPresent(service -> service.forget(vm));
         requests.forget(vm);
         boots.gone(vm);
         records.delete(vm);
@@ -368,23 +397,37 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         for (VmRecord record : records.all().values()) {
             if (running.contains(record.name())) {
                 replicas.ifPresent(copies -> copies.resume(record.spec(), record.epoch()));
+                if (record.spec().extras().persistentMemory() != null) {
+                    workers.machine(record.name())
+                            .ifPresent(machine -> takeOver(record.name(), () -> adopt(record, machine)));
+                }
                 // The node may have died during a snapshot.
                 workers.machine(record.name()).ifPresent(machine -> Snapshotter.releaseExport(machine));
                 SavedState.of(record.spec()).ifPresent(saved -> {
                     inUse.add(saved.memory());
-                    resumeLoading(record.name(), () -> memories.resume(saved, folder(record.name())));
+                    takeOver(record.name(), () -> memories.resume(saved, folder(record.name())));
                 });
-                resumeLoading(record.name(), () -> disks.resume(record.spec(), folder(record.name())));
+                takeOver(record.name(), () -> disks.resume(record.spec(), folder(record.name())));
             }
         }
         memories.removeLeftovers(inUse);
     }
 
-    private static void resumeLoading(String vm, BlockingTasks.Step step) {
+    /** Destroys a machine whose start was interrupted, because its persistent memory may be incomplete. */
+    private void adopt(VmRecord record, RemoteMachine machine) {
+        if (record.state() == VmState.STARTING
+                && machine.status().toCompletableFuture().join().phase() == MachineStatus.Phase.CREATED) {
+            machine.destroy().toCompletableFuture().join();
+        } else {
+            persistent.orElseThrow().adopt(record.spec(), machine);
+        }
+    }
+
+    private static void takeOver(String vm, BlockingTasks.Step step) {
         try {
             step.run();
         } catch (IOException | RuntimeException e) {
-            LOG.error("cannot resume lazy loading for VM {}: {}", vm, e.getMessage());
+            LOG.error("cannot take over VM {}: {}", vm, e.getMessage());
         }
     }
 

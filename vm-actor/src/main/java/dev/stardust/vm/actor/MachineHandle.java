@@ -40,9 +40,10 @@ final class MachineHandle {
         return destruction != null;
     }
 
-    /** Destroys the running machine. The handle keeps it until the VM has {@link #stopped}. */
-    CompletionStage<Void> destroy() {
-        destruction = machine.destroy();
+    /** Destroys the running machine once {@code after} has completed. The handle keeps it until the VM has {@link #stopped}. */
+    CompletionStage<Void> destroy(CompletionStage<?> after) {
+        RemoteMachine running = machine;
+        destruction = after.thenCompose(done -> running.destroy());
         return destruction;
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.VmCommand.Apply;
 import dev.stardust.vm.actor.VmCommand.Booted;
@@ -21,6 +22,8 @@ import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.guest.GuestStatus;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -60,6 +63,9 @@ final class VmActor extends AbstractBehavior<VmCommand> {
 
     /** Whether to remove the VM as soon as its start has finished. */
     private boolean removed;
+
+    /** Whether the current start has had to wait. A stop request then cancels it. */
+    private boolean deferred;
 
     /** The request to apply once the VM has stopped. */
     private RunAs pendingChange;
@@ -127,6 +133,8 @@ final class VmActor extends AbstractBehavior<VmCommand> {
                 .onMessage(Outcome.class, m -> m.life() == life ? apply(m.event(), reply -> {}) : this)
                 .onMessage(RestoreFailed.class, this::onRestoreFailed)
                 .onMessage(VmCommand.NotResized.class, m -> state == VmState.STARTING ? onNotResized(m) : this)
+                .onMessage(VmCommand.StartDeferred.class, this::onStartDeferred)
+                .onMessage(VmCommand.RetryStart.class, m -> retryStart())
                 .onMessage(Deleted.class, this::onDeleted)
                 .onMessage(Uptime.class, this::onUptime)
                 .onMessage(ShutdownRequested.class, this::onShutdownRequested)
@@ -218,7 +226,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
             return withdrawStop();
         }
         if (message.event() instanceof VmEvent.StopRequested || message.event() instanceof VmEvent.EndRequested) {
-            if (state == VmState.STARTING && restarts.startedAutomatically()) {
+            if (state == VmState.STARTING && (deferred || restarts.startedAutomatically())) {
                 // A VM in a crash loop is rarely seen stopped, so accept the stop while it starts.
                 message.reply().accept(VmReply.done(record.name()));
                 return update(restarts.stopped(record, message.cause()));
@@ -284,7 +292,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
         }
         return switch (told.phase()) {
             case ENDED -> ended(told.reason());
-            case FAILED -> apply(new VmEvent.MachineFailed(told.reason()), reply -> {});
+            case FAILED -> failed(told.reason());
             case RUNNING, PAUSED -> updateReason(told.reason());
             case CREATED -> this;
         };
@@ -292,15 +300,35 @@ final class VmActor extends AbstractBehavior<VmCommand> {
 
     /** After a panic Linux resets the machine, and the reason appears only in the serial log. */
     private Behavior<VmCommand> ended(String reason) {
+        CompletionStage<Optional<String>> problem = host.panic(record.name())
+                .exceptionally(failure -> Optional.empty())
+                .thenCombine(saveMemory(), (panic, unsaved) -> panic.map(text -> "kernel panic in the guest: " + text)
+                        .or(() -> unsaved));
+        return applyLater(problem, new VmEvent.GuestEnded(reason));
+    }
+
+    private Behavior<VmCommand> failed(String reason) {
+        VmEvent event = new VmEvent.MachineFailed(reason);
+        return record.spec().extras().persistentMemory() == null
+                ? apply(event, reply -> {})
+                : applyLater(saveMemory().thenApply(unsaved -> Optional.empty()), event);
+    }
+
+    /** Makes the last save of the VM's persistent memory, if it has any. Returns the error if that fails. */
+    private CompletionStage<Optional<String>> saveMemory() {
+        return host.persistentMemories()
+                .map(service -> service.finish(record.name()))
+                .orElseGet(() -> CompletableFuture.completedStage(Optional.empty()));
+    }
+
+    /** Applies the event when the stage completes. If it fails or returns a problem, the VM fails instead. */
+    private Behavior<VmCommand> applyLater(CompletionStage<Optional<String>> stage, VmEvent event) {
         int ofLife = life;
         getContext()
                 .pipeToSelf(
-                        host.panic(record.name()),
-                        (panic, failure) -> new Outcome(
-                                panic == null || panic.isEmpty()
-                                        ? new VmEvent.GuestEnded(reason)
-                                        : new VmEvent.MachineFailed("kernel panic in the guest: " + panic.get()),
-                                ofLife));
+                        stage.exceptionally(failure -> Optional.of(Causes.text(failure))),
+                        (problem, never) -> new Outcome(
+                                problem.<VmEvent>map(VmEvent.MachineFailed::new).orElse(event), ofLife));
         return this;
     }
 
@@ -329,9 +357,8 @@ final class VmActor extends AbstractBehavior<VmCommand> {
 
     private void destroyMachine() {
 
-        int now = life;
-        getContext()
-                .pipeToSelf(machine.destroy(), (done, failure) -> new Outcome(VmStatusMessages.ended(failure), now));
+        CompletionStage<Optional<String>> saved = saveMemory();
+        applyLater(machine.destroy(saved).thenCompose(destroyed -> saved), new VmEvent.Stopped());
     }
 
     private Behavior<VmCommand> onBooted(Booted booted) {
@@ -369,6 +396,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
             record = restarts.starting(record.withExitCode(null), start.byItself());
             record = starts.newRun(record);
             machine.newRun();
+            deferred = false;
             life++;
         }
         publish();
@@ -476,6 +504,22 @@ final class VmActor extends AbstractBehavior<VmCommand> {
                 .pipeToSelf(
                         starts.start(record),
                         (booted, failure) -> failure == null ? booted : VmCommand.notBooted(failure, now));
+    }
+
+    private Behavior<VmCommand> onStartDeferred(VmCommand.StartDeferred m) {
+        deferred = true;
+        record = record.in(state, m.why());
+        publish();
+        getContext().scheduleOnce(RESTART_RETRY, getContext().getSelf(), new VmCommand.RetryStart());
+        return this;
+    }
+
+    private Behavior<VmCommand> retryStart() {
+        if (removed || record.stoppedIn() != null) {
+            return apply(new VmEvent.StartFailed("stopped while " + record.reason()), reply -> {});
+        }
+        boot();
+        return this;
     }
 
     /** The record and the reply name the disks as they are, so that the VM can start without the resize. */

@@ -4,6 +4,7 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.persistence.StartDeferredException;
 import dev.stardust.vm.start.DiskResizeException;
 import dev.stardust.vm.start.StateRefusedException;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -31,7 +32,9 @@ sealed interface VmCommand {
          * shutdown.
          */
         VmEvent stopEvent(ResolvedSpec now) {
-            boolean keeps = !freshDisks || now.extras().mounts();
+            boolean keeps = !freshDisks
+                    || now.extras().mounts()
+                    || (now.extras().persistentMemory() != null && spec.extras().regions() == null);
             return keeps ? new VmEvent.EndRequested() : new VmEvent.StopRequested();
         }
 
@@ -71,6 +74,12 @@ sealed interface VmCommand {
     /** The VM's saved memory cannot be restored on this host. */
     record RestoreFailed(String why, int life) implements VmCommand {}
 
+    /** The start has to wait. */
+    record StartDeferred(String why) implements VmCommand {}
+
+    /** It is time for the next attempt of a start that has to wait. */
+    record RetryStart() implements VmCommand {}
+
     /** The start failed because a disk could not be resized. */
     record NotResized(DiskResizeException failure) implements VmCommand {}
 
@@ -79,6 +88,9 @@ sealed interface VmCommand {
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
             if (cause instanceof DiskResizeException e) {
                 return new NotResized(e);
+            }
+            if (cause instanceof StartDeferredException) {
+                return new StartDeferred(cause.getMessage());
             }
         }
         return Causes.of(failure) instanceof StateRefusedException

@@ -1,6 +1,7 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.persistence.PersistentMemories;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -14,6 +15,11 @@ public interface VmHost {
     /** Returns the policy that supplies the rules of this host's VMs. */
     default Care care() {
         return Care.NONE;
+    }
+
+    /** Returns the service for VMs with persistent memory, if the host has one. */
+    default Optional<PersistentMemories> persistentMemories() {
+        return Optional.empty();
     }
 
     /** Saves the VM's record. It is durable when the stage completes. */
@@ -87,7 +93,7 @@ public interface VmHost {
      */
     CompletionStage<Void> unmake(String vm, boolean networks, boolean disks);
 
-    /** Resets each writable volume for which the spec names a content. No machine may be using those volumes. */
+    /** Resets each writable volume for which the spec names a content, and likewise the persistent memory. No machine may be using those volumes. */
     default CompletionStage<Void> refill(ResolvedSpec spec) {
         return CompletableFuture.completedFuture(null);
     }

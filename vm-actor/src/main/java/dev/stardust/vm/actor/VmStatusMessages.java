@@ -47,11 +47,6 @@ final class VmStatusMessages {
         return stops && (record.exitCode() != null || record.state().rests()) ? record.reason() : "";
     }
 
-    /** Returns the event for the result of destroying a machine. {@code failure} is null on success. */
-    static VmEvent ended(Throwable failure) {
-        return failure == null ? new VmEvent.Stopped() : new VmEvent.MachineFailed(Causes.text(failure));
-    }
-
     /** Returns the event for a failed start. */
     static VmEvent notStarted(Throwable failure) {
         boolean conflict = Causes.of(failure) instanceof ClusterException e && e.code() == ErrorCode.CONFLICT;

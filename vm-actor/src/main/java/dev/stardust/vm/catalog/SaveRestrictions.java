@@ -36,6 +36,12 @@ final class SaveRestrictions {
     /** Refuses a VM that cannot become a base. */
     static void requireMovable(ResolvedSpec vm) {
         requireSavable(vm);
+        if (vm.extras().persistentMemory() != null) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "VM " + vm.name()
+                            + " has persistent memory, which a base cannot include: use 'stardust snapshot create' instead");
+        }
         if (!vm.extras().volumes().isEmpty()) {
             String names = vm.extras().volumes().stream().map(VolumeMount::name).collect(Collectors.joining(", "));
             throw new ClusterException(

@@ -99,7 +99,8 @@ public final class SpecChange {
 
     /** Returns the spec that boots the configuration of {@code wanted} from the disks and volumes of a restored VM. */
     public static ResolvedSpec reconfigured(ResolvedSpec restored, ResolvedSpec wanted) {
-        ResolvedSpec next = keepingDisks(restored, wanted.booting(), false);
+        ResolvedSpec next = keepingDisks(restored, wanted.booting(), false)
+                .withRegions(restored.extras().regions());
         if (hidesWrites(restored, wanted)) {
             next = next.withSystem(restored.disks(), next.linux(), next.workload());
         }
@@ -192,7 +193,7 @@ public final class SpecChange {
 
     /** Ignores volume sizes: a volume is resized separately, and only while no VM uses it. */
     private static JsonNode compared(ResolvedSpec spec) {
-        ResolvedSpec wanted = spec.asWanted().withId(null);
+        ResolvedSpec wanted = spec.asWanted().withId(null).withRegions(null);
         return Json.tree(wanted.withVolumes(wanted.extras().volumes().stream()
                 .map(volume -> volume.sized(0))
                 .toList()));

@@ -13,12 +13,14 @@ import dev.stardust.vm.disk.BaseExport.Reply;
 import dev.stardust.vm.disk.BaseExport.Taken;
 import dev.stardust.vm.qemu.QemuMachine;
 import dev.stardust.vm.worker.HostedMachine;
+import dev.stardust.vm.worker.MemoryTransfer;
 import dev.stardust.vm.worker.WorkerCodec;
 import dev.stardust.vm.worker.WorkerException;
 import dev.stardust.vm.worker.WorkerOp;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -32,6 +34,7 @@ final class VmExport {
     private final HostedMachine vm;
     private volatile MemoryRounds rounds;
     private volatile boolean ends;
+    private final List<MemoryTransfer.Copy> blocks = new ArrayList<>();
 
     private VmExport(HostedMachine vm) {
         this.vm = vm;
@@ -113,6 +116,13 @@ final class VmExport {
 
     private Taken pauseAndExport(JsonNode args) throws IOException {
         Machine machine = vm.machine();
+        closeBlocks();
+        for (MemoryTransfer block : vm.blocks()) {
+            blocks.add(block.export(Files.createDirectories(folder(args))));
+        }
+        for (MemoryTransfer.Copy block : blocks) {
+            block.round();
+        }
         long beganNs = System.nanoTime();
         byte[] state;
         Reply frozen;
@@ -120,6 +130,9 @@ final class VmExport {
             machine.pause().toCompletableFuture().join();
             // Other systems support only disk snapshots, and the state would include all of RAM.
             state = HostSystem.IS_LINUX ? stateAndMemory(args, machine).bytes() : new byte[0];
+            for (MemoryTransfer.Copy block : blocks) {
+                block.finish();
+            }
             frozen = freeze(folder(args));
         } finally {
             machine.resume().toCompletableFuture().join();
@@ -151,7 +164,7 @@ final class VmExport {
             return null;
         }
         if (rounds == null || rounds.isFinished()) {
-            done();
+            closeRounds();
             rounds = begin(args);
         }
         rounds.selectFinalPages();
@@ -170,12 +183,22 @@ final class VmExport {
     }
 
     private synchronized Reply done() {
+        closeBlocks();
+        closeRounds();
+        return NO_LAYERS;
+    }
+
+    private void closeBlocks() {
+        blocks.forEach(MemoryTransfer.Copy::close);
+        blocks.clear();
+    }
+
+    private void closeRounds() {
         MemoryRounds over = rounds;
         rounds = null;
         if (over != null) {
             over.close();
         }
-        return NO_LAYERS;
     }
 
     private static Path folder(JsonNode args) {

@@ -67,6 +67,11 @@ public final class DataLayout {
         return data.resolve("records");
     }
 
+    /** One directory per VM with persistent memory, with its encrypted save. */
+    public static Path memories(Path data) {
+        return data.resolve("memories");
+    }
+
     /** One directory per volume. */
     public static Path volumes(Path data) {
         return data.resolve("volumes");

@@ -5,6 +5,7 @@ import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.machine.MachineSpec;
+import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.hypervisor.memory.MemoryLayout;
 import dev.stardust.hypervisor.ratelimit.Rate;
 import dev.stardust.hypervisor.ratelimit.RateLimit;
@@ -55,6 +56,7 @@ final class QemuCommand {
     static List<String> of(QemuSpec spec, Accelerator accelerator, String type, String memory, boolean incoming) {
         QemuCommand command = new QemuCommand(spec);
         command.base(accelerator, type, memory);
+        command.persistentMemory();
         command.boot();
         command.consoles();
         command.disks();
@@ -108,6 +110,20 @@ final class QemuCommand {
             return "Haswell-noTSX,-pcid,-tsc-deadline,-invpcid,-spec-ctrl";
         }
         return accelerator == Accelerator.KVM && template == CpuTemplate.HOST ? "host,migratable=on" : "Nehalem-v1";
+    }
+
+    /** The memory file is QEMU's standard output, because Java passes only the three standard descriptors. */
+    private void persistentMemory() {
+        MemoryBlock block = spec.persistent();
+        if (block != null) {
+            // QEMU's range for memory devices starts at 4 GiB or above, and is as long as maxmem exceeds the RAM.
+            long maxMib = spec.machine().memoryMib() + ((block.guestAddress() + block.sizeBytes() - (4L << 30)) >> 20);
+            add("-machine", "nvdimm=on", "-m", "slots=1,maxmem=" + maxMib + "M");
+            add(
+                    "-object",
+                    "memory-backend-file,id=persistent,mem-path=/proc/self/fd/1,share=on,size=" + block.sizeBytes());
+            add("-device", "nvdimm,memdev=persistent,addr=" + block.guestAddress());
+        }
     }
 
     private void boot() {

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.hypervisor.machine.DeviceReport;
-import dev.stardust.hypervisor.machine.LocalMachine;
+import dev.stardust.hypervisor.machine.ExtensibleMachine;
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.machine.MachineLife;
 import dev.stardust.hypervisor.machine.MachineListener;
@@ -13,6 +13,7 @@ import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.GuestMemory;
+import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.hypervisor.virtio.blk.SpaceWatch;
 import java.io.IOException;
@@ -20,6 +21,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,7 +30,7 @@ import org.slf4j.LoggerFactory;
  * worker serves its disks over NBD. Its saved state is QEMU's migration stream without RAM. The calls of {@link
  * dev.stardust.hypervisor.machine.Machine} run sequentially on one thread per machine.
  */
-public final class QemuMachine implements LocalMachine {
+public final class QemuMachine implements ExtensibleMachine {
     private static final Logger LOG = LoggerFactory.getLogger(QemuMachine.class);
     private static final long COMMAND_MS = 30_000;
 
@@ -261,6 +263,34 @@ public final class QemuMachine implements LocalMachine {
         });
     }
 
+    @Override
+    public List<MemoryBlock> addedMemory() {
+        return Stream.ofNullable(spec.persistent()).toList();
+    }
+
+    @Override
+    public boolean collectDirty(MemoryBlock block, DirtyBitmap into) {
+        return life.operate("collect the dirty pages of", () -> life.started() && parts.collectDirty(block, into));
+    }
+
+    @Override
+    public void whilePaused(Runnable task) {
+        life.operate("pause", () -> {
+            if (life.running()) {
+                parts.retryingDisks().disableRetries();
+                command("stop");
+            }
+            try {
+                task.run();
+            } finally {
+                if (life.running()) {
+                    parts.retryingDisks().enableRetries();
+                    command("cont");
+                }
+            }
+        });
+    }
+
     private void doResume() {
         if (!life.mustRun()) {
             return;
@@ -344,7 +374,7 @@ public final class QemuMachine implements LocalMachine {
                     ? reset ? MachineStatus.RESET : "guest powered off"
                     : "";
         } else if (name.equals("GUEST_PANICKED")) {
-            life.end(Phase.FAILED, "guest panicked");
+            life.end(Phase.FAILED, MachineStatus.PANIC);
         } else if (inHandover && (name.equals("STOP") || name.equals("RESUME"))) {
             inHandover = false;
             stopped.complete(null);

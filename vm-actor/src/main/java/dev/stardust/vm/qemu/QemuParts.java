@@ -5,12 +5,15 @@ import dev.stardust.hypervisor.console.ConsoleBackend;
 import dev.stardust.hypervisor.console.ConsoleServer;
 import dev.stardust.hypervisor.console.ThreadedConsole;
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.hypervisor.libc.NativeException;
 import dev.stardust.hypervisor.machine.ConsoleThread;
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.machine.Resources;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.ForeignWrites;
 import dev.stardust.hypervisor.memory.GuestMemory;
+import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.hypervisor.memory.MemoryLayout;
 import dev.stardust.hypervisor.nbd.NbdExport;
 import dev.stardust.hypervisor.nbd.NbdServer;
@@ -22,6 +25,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -50,6 +54,8 @@ final class QemuParts {
     private volatile CompletableFuture<Void> started;
 
     private BasePages basePages;
+
+    private final Map<MemoryBlock, Optional<ForeignWrites>> blockWrites = new HashMap<>();
 
     private QemuParts(
             QemuSpec spec,
@@ -286,6 +292,28 @@ final class QemuParts {
         }
     }
 
+    /** See {@link ExtensibleMachine#collectDirty(MemoryBlock, DirtyBitmap)}. */
+    boolean collectDirty(MemoryBlock block, DirtyBitmap into) {
+        block.deviceDirty().drainInto(into);
+        try {
+            Optional<ForeignWrites> writes = blockWrites.get(block);
+            long pid = process().pid();
+            if (writes == null) {
+                blockWrites.put(
+                        block,
+                        qemu.watch()
+                                .begin(pid, block.addressIn(pid), block.sizeBytes(), true)
+                                .map(resources::add));
+                return false;
+            }
+            writes.ifPresent(log -> log.collect(into));
+            // A process that is exiting reports no writes, and has no mappings.
+            return writes.isPresent() && block.addressIn(pid) != 0;
+        } catch (IOException | NativeException exited) {
+            return false;
+        }
+    }
+
     /** Updates this process's view of a clone's private pages. Call it before reading RAM. */
     void refresh() {
         if (basePages != null) {
@@ -302,6 +330,9 @@ final class QemuParts {
         for (BlockBackend backend : backends) {
             disksToo.add(backend);
             disksToo.add(backend::flush);
+        }
+        if (spec.persistent() != null) {
+            disksToo.add(spec.persistent());
         }
         disksToo.add(resources);
         disksToo.close();

@@ -42,24 +42,37 @@ final class QemuProcess {
      *
      * @param words its command line
      * @param input the file for its standard input
+     * @param output the file for its standard output, or null to log that output
      * @param folder its working directory
      * @param environment additional environment variables
      * @param files its Landlock rules, or null to inherit this process's access
      */
     static QemuProcess start(
-            String name, List<String> words, Path input, Path folder, Map<String, String> environment, Landlock files)
+            String name,
+            List<String> words,
+            Path input,
+            Path output,
+            Path folder,
+            Map<String, String> environment,
+            Landlock files)
             throws IOException {
         QemuProcess qemu = new QemuProcess(name);
         ProcessBuilder builder = new ProcessBuilder(words)
                 .directory(folder.toFile())
                 .redirectInput(input.toFile())
-                .redirectErrorStream(true);
+                .redirectOutput(
+                        output == null
+                                ? ProcessBuilder.Redirect.PIPE
+                                : ProcessBuilder.Redirect.appendTo(output.toFile()))
+                .redirectErrorStream(output == null);
         Programs.keepOnly(Set.of("PATH", "LANG", "TZ"), builder);
         builder.environment().putAll(environment);
         qemu.thread("qemu-", () -> qemu.startAndWait(builder, files));
         try {
             Process process = qemu.started.get();
-            qemu.thread("words-", () -> qemu.readOutput(process.getInputStream()));
+            qemu.thread(
+                    "words-",
+                    () -> qemu.readOutput(output == null ? process.getInputStream() : process.getErrorStream()));
             return qemu;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

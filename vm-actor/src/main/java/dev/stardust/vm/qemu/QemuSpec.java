@@ -2,6 +2,7 @@ package dev.stardust.vm.qemu;
 
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.machine.MachineSpec;
+import dev.stardust.hypervisor.memory.MemoryBlock;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -12,10 +13,16 @@ import java.util.List;
  * @param machine CPUs, memory, disks, boot configuration, logs and consoles
  * @param folder the directory for its sockets
  * @param parts its other devices in slot order, except that drives come first
+ * @param persistent its persistent memory, which the machine owns once it has been created; null for none
  */
-public record QemuSpec(MachineSpec machine, Path folder, List<QemuPart> parts) {
+public record QemuSpec(MachineSpec machine, Path folder, List<QemuPart> parts, MemoryBlock persistent) {
     public QemuSpec {
         parts = List.copyOf(parts);
+    }
+
+    /** Creates a spec without persistent memory. */
+    public QemuSpec(MachineSpec machine, Path folder, List<QemuPart> parts) {
+        this(machine, folder, parts, null);
     }
 
     Path socket(String name) {

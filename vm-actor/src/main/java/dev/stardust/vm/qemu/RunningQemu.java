@@ -89,6 +89,7 @@ final class RunningQemu {
                     machine.name(),
                     words,
                     Path.of(shared ? memoryPath : NOTHING),
+                    spec.persistent() == null ? null : Path.of(spec.persistent().path()),
                     spec.folder(),
                     environment,
                     host.files());

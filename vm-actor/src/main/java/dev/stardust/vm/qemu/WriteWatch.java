@@ -47,10 +47,15 @@ final class WriteWatch implements AutoCloseable {
 
     /** Starts kernel-based dirty tracking, if it is available. */
     Optional<ForeignWrites> begin(long pid, long sizeBytes, boolean shared) {
+        return begin(pid, address, sizeBytes, shared);
+    }
+
+    /** Starts to track another mapping of the same process. */
+    Optional<ForeignWrites> begin(long pid, long start, long sizeBytes, boolean shared) {
         String why = "this kernel is older than 6.7 or forbids userfaultfd, or QEMU could not load preload.so";
         try {
             if (faults >= 0) {
-                return Optional.of(new ForeignWrites(pid, faults, address, sizeBytes, shared));
+                return Optional.of(new ForeignWrites(pid, faults, start, sizeBytes, shared));
             }
         } catch (NativeException e) {
             why = e.getMessage();

@@ -1,8 +1,10 @@
 package dev.stardust.vm.snapshot;
 
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.persistence.PersistentMemories;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.nio.file.Path;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
 /**
@@ -22,4 +24,9 @@ public interface SnapshotHost {
 
     /** Returns the path of the VM's serial log. */
     Path serialLog(String vm);
+
+    /** Returns the service for VMs with persistent memory, if the host has one. */
+    default Optional<PersistentMemories> persistentMemories() {
+        return Optional.empty();
+    }
 }

@@ -24,6 +24,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.spec.StoredSave;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.start.HostDisks;
 import dev.stardust.vm.volume.LayerSealer;
@@ -65,6 +66,9 @@ final class SnapshotWriter {
         for (VolumeMount volume : vm.extras().volumes()) {
             layers.add(volume.readOnly() ? 0 : frozen.freeze(vm, layers.size()));
         }
+        StoredSave regions = vm.extras().persistentMemory() == null
+                ? null
+                : host.persistentMemories().orElseThrow().storeStopped(vm, sink);
         List<ResolvedSpec.Disk> saved = new ArrayList<>();
         for (ResolvedSpec.Disk disk : vm.disks()) {
             String now = sealAndRebase(vm, saved.size(), layers, sink);
@@ -75,7 +79,8 @@ final class SnapshotWriter {
             String now = sealAndRebase(vm, saved.size() + volumes.size(), layers, sink);
             volumes.add(now == null ? volume : volume.now(now));
         }
-        return new Snapshot(host.assigned(vm).saved(saved, volumes, null, null), sink.storedBytes(), 0);
+        return new Snapshot(
+                host.assigned(vm).saved(saved, volumes, null, null).withRegions(regions), sink.storedBytes(), 0);
     }
 
     /**
@@ -116,7 +121,10 @@ final class SnapshotWriter {
                                     .hex()));
         }
         sink.sync();
-        ResolvedSpec now = host.assigned(vm).saved(made, volumes, memory, state);
+        StoredSave regions = vm.extras().persistentMemory() == null
+                ? null
+                : host.persistentMemories().orElseThrow().storeLinked(vm, export.folder(), sink);
+        ResolvedSpec now = host.assigned(vm).saved(made, volumes, memory, state).withRegions(regions);
         return new Snapshot(now, sink.storedBytes(), export.pausedUs());
     }
 

@@ -9,6 +9,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.spec.PersistentMemory;
 import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.start.HostDisks;
 import dev.stardust.vm.start.VmDirectories;
@@ -124,6 +125,7 @@ public final class Snapshotter {
                 : precopy(vm, machine, options)
                         .thenCompose(done -> hooks.beforePause().get())
                         .thenCompose(done -> export(vm, machine, hooks, options))
+                        .thenComposeAsync(exported -> moveOutOfVm(vm, machine, exported), blocking)
                         .handle((exported, failure) -> releaseExport(machine)
                                 .thenCompose(done -> failure == null
                                         ? CompletableFuture.completedStage(exported)
@@ -133,7 +135,6 @@ public final class Snapshotter {
                     paused.remove(vm.name(), resumed);
                     resumed.complete(null);
                 })
-                .thenComposeAsync(exported -> moveOutOfVm(vm, machine, exported), blocking)
                 .whenComplete((done, failure) -> hooks.detached().run());
     }
 
@@ -166,7 +167,9 @@ public final class Snapshotter {
     }
 
     private static Duration exportTimeout(ResolvedSpec vm) {
-        return EXPORT_TIMEOUT.plusSeconds(vm.memoryMib() / SLOW_DISK_MIB_PER_S);
+        PersistentMemory persistent = vm.extras().persistentMemory();
+        return EXPORT_TIMEOUT.plusSeconds(
+                (vm.memoryMib() + (persistent == null ? 0 : persistent.maxMib())) / SLOW_DISK_MIB_PER_S);
     }
 
     /** The guest is paused only while its worker writes out the remaining pages. */
@@ -199,6 +202,9 @@ public final class Snapshotter {
         try {
             Files.createDirectories(safe.getParent());
             Files.move(export.folder(), safe);
+            if (vm.extras().persistentMemory() != null) {
+                host.persistentMemories().orElseThrow().link(vm, safe);
+            }
             for (int i = 0; export.layers() != null && i < export.layers().length; i++) {
                 if (export.layers()[i] > 0) {
                     disks.link(vm, i, export.layers()[i], safe);

@@ -61,6 +61,7 @@ public final class BootKey {
                 || linux.initrd() != null
                 || !(linux.init() == null || linux.init().equals(ImageBoot.AGENT))
                 || spec.extras().mounts()
+                || spec.extras().persistentMemory() != null
                 || spec.extras().cd() != null
                 || (!qemu && KernelCommandLine.hasOwnAddress(spec))
                 || spec.networks().stream().anyMatch(nic -> nic.bridge() != null || nic.mac() != null)) {

@@ -10,9 +10,12 @@ import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.device.DeviceSite;
 import dev.stardust.vm.folder.HostFolders;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.persistence.PersistentDevice;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.worker.CreateMachine;
 import dev.stardust.vm.worker.Devices;
+import dev.stardust.vm.worker.FileTree;
+import dev.stardust.vm.worker.PersistentBlock;
 import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
@@ -32,6 +35,7 @@ import java.util.concurrent.ConcurrentHashMap;
 public final class MachineRequests {
     private final VmDirectories directories;
     private final BootFiles bootFiles;
+    private final Path persistentMemories;
     private final SavedMemories memories;
     private final HostDisks disks;
     private final VmNetworks networks;
@@ -62,6 +66,7 @@ public final class MachineRequests {
         this.directories = new VmDirectories(DataLayout.vms(data));
         this.bootFiles = new BootFiles(DataLayout.bootFiles(data), chunks);
         this.memories = memories;
+        this.persistentMemories = DataLayout.memories(data);
         this.disks = disks;
         this.networks = networks;
         this.hypervisors = hypervisors;
@@ -94,11 +99,24 @@ public final class MachineRequests {
                     disks.prepare(spec, folder),
                     devices,
                     qemu ? hypervisors.qemu().accelerator() : null,
-                    source instanceof StartSource.IncomingMigration migration ? migration.tag() : "");
+                    source instanceof StartSource.IncomingMigration migration ? migration.tag() : "",
+                    persistentBlock(spec));
         } catch (IOException | RuntimeException e) {
             folders.stop(folder);
             throw e;
         }
+    }
+
+    private PersistentBlock persistentBlock(ResolvedSpec spec) {
+        if (spec.extras().persistentMemory() == null) {
+            return null;
+        }
+        PersistentDevice device =
+                PersistentDevice.of(spec.memoryMib(), spec.extras().persistentMemory());
+        return new PersistentBlock(
+                device.guestAddress(),
+                device.sizeBytes(),
+                persistentMemories.resolve(spec.name()).toString());
     }
 
     private static void requireSupported(ResolvedSpec spec, StartSource source) throws IOException {
@@ -157,7 +175,7 @@ public final class MachineRequests {
     }
 
     private static boolean isAlone(Devices devices, ResolvedSpec spec) {
-        boolean ownFiles = !spec.extras().volumes().isEmpty();
+        boolean ownFiles = !spec.extras().volumes().isEmpty() || spec.extras().persistentMemory() != null;
         return spec.strict() || devices.connects() || ownFiles;
     }
 
@@ -175,6 +193,7 @@ public final class MachineRequests {
     public void forget(String vm) throws IOException {
         stopHostDirectories(vm);
         logBegins.remove(vm);
+        FileTree.delete(persistentMemories.resolve(vm));
     }
 
     /** Returns the message of a kernel panic since the VM's last start, if there was one. */

@@ -8,6 +8,7 @@ import dev.stardust.vm.catalog.SavedState;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.catalog.StartSource.IncomingMigration;
 import dev.stardust.vm.catalog.StartSource.Restore;
+import dev.stardust.vm.persistence.save.RejectedSaveException;
 import dev.stardust.vm.start.MachineRequests.Loading;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.Workers;
@@ -82,13 +83,21 @@ public final class MachineStarter implements AutoCloseable {
     }
 
     private CompletionStage<RemoteMachine> boot(PlacedVm vm, StartSource source) {
-        return starts.run(() -> blocking.get(() -> requests.prepare(vm, source, Loading.COMPLETE))
+        return starts.run(() -> createAndRun(vm, source)
+                .exceptionallyCompose(failure -> blocking.run(() -> requests.stopHostDirectories(vm.name()))
+                        .thenCompose(done -> CompletableFuture.failedFuture(failure))));
+    }
+
+    private CompletionStage<RemoteMachine> createAndRun(PlacedVm vm, StartSource source) {
+        if (vm.fillMemory() != null) {
+            return createWaiting(vm, source, Loading.COMPLETE)
+                    .thenCompose(machine -> destroyOnFailure(machine, machine.resume()));
+        }
+        return blocking.get(() -> requests.prepare(vm, source, Loading.COMPLETE))
                 .thenCompose(create -> workers.start(
                         create,
                         MachineRequests.needsOwnWorker(create, vm.spec()),
-                        vm.permit().get()))
-                .exceptionallyCompose(failure -> blocking.run(() -> requests.stopHostDirectories(vm.name()))
-                        .thenCompose(done -> CompletableFuture.failedFuture(failure))));
+                        vm.permit().get()));
     }
 
     /** Tries a spare guest, then lazily loaded memory, then complete memory. */
@@ -147,14 +156,18 @@ public final class MachineStarter implements AutoCloseable {
 
     /** Destroys the machine if it cannot run. */
     private CompletionStage<RemoteMachine> loadStateAndRun(RemoteMachine machine, ResolvedSpec spec, SavedState saved) {
-        return blocking.get(() -> memories.state(saved, spec.hypervisor()))
-                .thenCompose(state -> machine.restoreState(state).exceptionally(failure -> {
-                    throw new StateRefusedException(failure);
-                }))
-                .thenCompose(done -> machine.resume())
-                .thenApply(done -> machine)
-                .exceptionallyCompose(
-                        failure -> machine.destroy().thenCompose(gone -> CompletableFuture.failedFuture(failure)));
+        return destroyOnFailure(
+                machine,
+                blocking.get(() -> memories.state(saved, spec.hypervisor()))
+                        .thenCompose(state -> machine.restoreState(state).exceptionally(failure -> {
+                            throw new StateRefusedException(failure);
+                        }))
+                        .thenCompose(done -> machine.resume()));
+    }
+
+    private static CompletionStage<RemoteMachine> destroyOnFailure(RemoteMachine machine, CompletionStage<?> step) {
+        return step.thenApply(done -> machine).exceptionallyCompose(failure -> machine.destroy()
+                .thenCompose(gone -> CompletableFuture.failedFuture(failure)));
     }
 
     private CompletionStage<RemoteMachine> createWaiting(PlacedVm vm, StartSource source, Loading loading) {
@@ -162,7 +175,19 @@ public final class MachineStarter implements AutoCloseable {
                 .thenCompose(create -> workers.create(
                         create,
                         MachineRequests.needsOwnWorker(create, vm.spec()),
-                        vm.permit().get()));
+                        vm.permit().get()))
+                .thenCompose(machine -> fillMemory(vm, machine));
+    }
+
+    private static CompletionStage<RemoteMachine> fillMemory(PlacedVm vm, RemoteMachine machine) {
+        if (vm.fillMemory() == null) {
+            return CompletableFuture.completedStage(machine);
+        }
+        return destroyOnFailure(machine, vm.fillMemory().apply(machine))
+                .exceptionallyCompose(failure -> CompletableFuture.failedStage(
+                        Causes.of(failure) instanceof RejectedSaveException
+                                ? new StateRefusedException(failure)
+                                : failure));
     }
 
     /** Notes that a VM has left this host, which may cause a spare guest to be prepared. */

@@ -1,8 +1,10 @@
 package dev.stardust.vm.start;
 
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.Workers;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
@@ -12,8 +14,19 @@ import java.util.function.Supplier;
  *
  * @param epoch the epoch of its placement on this host
  * @param permit asks the cluster whether the VM may run here
+ * @param fillMemory restores the persistent memory of the new machine; null if the VM has none
  */
-public record PlacedVm(String name, long epoch, ResolvedSpec spec, PermitSource permit) {
+public record PlacedVm(
+        String name,
+        long epoch,
+        ResolvedSpec spec,
+        PermitSource permit,
+        Function<RemoteMachine, CompletionStage<?>> fillMemory) {
+    /** Describes a VM without persistent memory. */
+    public PlacedVm(String name, long epoch, ResolvedSpec spec, PermitSource permit) {
+        this(name, epoch, spec, permit, null);
+    }
+
     /** Supplies a VM's start permit from the current cluster state. */
     @FunctionalInterface
     public interface PermitSource {

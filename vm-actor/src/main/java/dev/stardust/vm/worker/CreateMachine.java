@@ -1,6 +1,7 @@
 package dev.stardust.vm.worker;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.hypervisor.machine.MachineSpec;
 import dev.stardust.vm.qemu.Accelerator;
@@ -21,6 +22,7 @@ import java.util.regex.Pattern;
  * @param qemu the QEMU accelerator, or null for Stardust's own VMM
  * @param tag opaque text that the worker keeps and reports to a restarted node, such as the VM's role in a
  *     migration
+ * @param persistent its persistent memory, or null
  */
 public record CreateMachine(
         String vm,
@@ -33,7 +35,8 @@ public record CreateMachine(
         List<DiskFiles> disks,
         Devices devices,
         Accelerator qemu,
-        String tag) {
+        String tag,
+        @JsonInclude(JsonInclude.Include.NON_NULL) PersistentBlock persistent) {
     /** The name of the console socket, in the same directory as the serial log. */
     public static final String CONSOLE = "console.sock";
 
@@ -50,6 +53,22 @@ public record CreateMachine(
         disks = disks == null ? List.of() : List.copyOf(disks);
         devices = devices == null ? Devices.NONE : devices;
         tag = checkedTag(tag);
+    }
+
+    /** Creates a request without persistent memory. */
+    public CreateMachine(
+            String vm,
+            long epoch,
+            int memoryMib,
+            Cpus cpus,
+            Boot boot,
+            String base,
+            String serialLog,
+            List<DiskFiles> disks,
+            Devices devices,
+            Accelerator qemu,
+            String tag) {
+        this(vm, epoch, memoryMib, cpus, boot, base, serialLog, disks, devices, qemu, tag, null);
     }
 
     /** Creates a request for Stardust's own VMM. */
@@ -69,7 +88,8 @@ public record CreateMachine(
 
     /** Returns a copy for another VM, with the same files. */
     CreateMachine named(String other, long otherEpoch) {
-        return new CreateMachine(other, otherEpoch, memoryMib, cpus, boot, base, serialLog, disks, devices, qemu, tag);
+        return new CreateMachine(
+                other, otherEpoch, memoryMib, cpus, boot, base, serialLog, disks, devices, qemu, tag, persistent);
     }
 
     static String checkedTag(String tag) {

@@ -1,13 +1,18 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.hypervisor.machine.ExtensibleMachine;
 import dev.stardust.hypervisor.machine.Machine;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.machine.MachineStatus;
+import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
-import java.util.ArrayList;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 
 /** A VM's machine inside a worker, as passed to worker operations. Thread-safe. */
@@ -19,8 +24,9 @@ public final class HostedMachine {
     /** The machine's uptime when it was renamed to this VM. */
     private volatile long formerUptimeMs;
 
-    private final List<Supplier<CompletionStage<Void>>> beforeDestroy = new ArrayList<>();
+    private final Deque<Supplier<CompletionStage<Void>>> beforeDestroy = new ArrayDeque<>();
     private CompletableFuture<Void> destroyed;
+    private final Map<MemoryBlock, MemoryTransfer> transfers = new ConcurrentHashMap<>();
 
     /** The epoch and tag that the node last set. */
     record Placement(long epoch, String tag) {}
@@ -66,6 +72,22 @@ public final class HostedMachine {
         return built.disks();
     }
 
+    /** Sets how an added memory block is snapshotted and migrated. */
+    public void attach(MemoryBlock block, MemoryTransfer transfer) {
+        transfers.put(block, transfer);
+    }
+
+    /** Returns a transfer for each added memory block, in order. Fails with CONFLICT if a block has none yet. */
+    public List<MemoryTransfer> blocks() {
+        List<MemoryBlock> added =
+                machine() instanceof ExtensibleMachine extensible ? extensible.addedMemory() : List.of();
+        if (!transfers.keySet().containsAll(added)) {
+            throw new WorkerException(
+                    WorkerException.Code.CONFLICT, "VM " + name() + " is still starting. Try again shortly");
+        }
+        return added.stream().map(transfers::get).toList();
+    }
+
     CompletionStage<Void> restoreState(MachineState state) {
         return built.restore().apply(state);
     }
@@ -99,12 +121,12 @@ public final class HostedMachine {
 
     /**
      * Adds a step that must complete before the machine is destroyed, such as stopping a thread that reads its memory.
-     * The machine is destroyed even if the step fails.
+     * The machine is destroyed even if the step fails. Steps run in reverse order of addition.
      *
      * @return false if the machine is already being destroyed; the step will not run
      */
     public synchronized boolean beforeDestroy(Supplier<CompletionStage<Void>> step) {
-        return destroyed == null && beforeDestroy.add(step);
+        return destroyed == null && beforeDestroy.offerFirst(step);
     }
 
     /** Destroys the machine; a second call waits for the first. */

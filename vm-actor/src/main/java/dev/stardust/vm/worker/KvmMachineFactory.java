@@ -27,6 +27,9 @@ final class KvmMachineFactory implements MachineFactory {
     @Override
     public BuiltMachine create(CreateMachine spec, MachineListener listener, EventSink events) throws IOException {
         BuiltMachine built = build(spec, listener, events);
+        if (spec.persistent() != null) {
+            addMemory((KvmMachine) built.machine(), spec.persistent());
+        }
         if (spec.arrives()) {
             awaitPages((KvmMachine) built.machine(), spec);
         }
@@ -41,6 +44,17 @@ final class KvmMachineFactory implements MachineFactory {
             KvmMachine machine = KvmMachine.create(spec.machineSpec(), disks, devices(parts), listener, cores);
             return BuiltMachine.of(machine, disks);
         } catch (IOException | RuntimeException e) {
+            opened.closeAfter(e);
+            throw e;
+        }
+    }
+
+    private static void addMemory(KvmMachine machine, PersistentBlock block) {
+        Resources opened = new Resources();
+        opened.add(() -> machine.destroy().toCompletableFuture().join());
+        try {
+            machine.addMemory(opened.add(block.create()));
+        } catch (RuntimeException e) {
             opened.closeAfter(e);
             throw e;
         }

@@ -44,7 +44,13 @@ final class QemuMachineFactory implements MachineFactory {
                     Blake3::hashPages,
                     confined && HostSystem.IS_LINUX ? WorkerFiles.ofQemu(spec) : null,
                     afterStart);
-            QemuSpec whole = new QemuSpec(spec.machineSpec(), parts.folder(), devices(parts));
+            QemuSpec whole = new QemuSpec(
+                    spec.machineSpec(),
+                    parts.folder(),
+                    devices(parts),
+                    spec.persistent() == null
+                            ? null
+                            : opened.add(spec.persistent().create()));
             return BuiltMachine.of(QemuMachine.create(whole, disks, listener, host), disks);
         } catch (IOException | RuntimeException e) {
             opened.closeAfter(e);

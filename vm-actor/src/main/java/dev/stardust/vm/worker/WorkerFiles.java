@@ -136,6 +136,9 @@ final class WorkerFiles {
         }
         if (only != null) {
             addVolumes(files, vms.resolve(only.vm()), only.disks());
+            if (only.persistent() != null) {
+                files.write(made(Path.of(only.persistent().directory())));
+            }
             if (only.arrives()) {
                 files.device(ArrivingRam.DEVICE);
             }

@@ -35,6 +35,7 @@ public record WorkerUse(CreateMachine only, boolean qemu, boolean spare, boolean
                 && !fenced
                 && only.base() != null
                 && !only.arrives()
+                && only.persistent() == null
                 && only.disks().stream()
                         .allMatch(disk -> Path.of(disk.extents()).startsWith(only.folder()));
     }

@@ -7,12 +7,12 @@ import dev.stardust.hypervisor.libc.NativeException;
 import dev.stardust.hypervisor.libc.UnixAddress;
 import dev.stardust.hypervisor.libc.UnixSocket;
 import dev.stardust.hypervisor.memory.GuestMemory;
+import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.hypervisor.memory.MemoryRegion;
 import dev.stardust.hypervisor.virtio.RemoteQueue;
 import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.util.List;
 
 /**
  * The front end of the vhost-user protocol (QEMU's docs/interop/vhost-user.rst). It shares a guest's memory and
@@ -142,20 +142,18 @@ final class VhostUser implements AutoCloseable {
                     "the vhost-user backend lacks the virtio features 0x" + Long.toHexString(agreed & ~features));
         }
         tell(SET_FEATURES, agreed | (features & PROTOCOL_FEATURES));
-        List<MemoryRegion> ram = memory.regions().stream()
-                .filter(region -> region.kind() == MemoryRegion.Kind.RAM)
-                .toList();
-        int file = memory.file();
-        if (file < 0 || ram.size() > MOST_REGIONS) {
+        int[] files = memory.blocks().stream()
+                .flatMapToInt(block -> block.regions().stream().mapToInt(region -> block.file()))
+                .toArray();
+        if (memory.file() < 0 || files.length > MOST_REGIONS) {
             throw new IllegalStateException("the VM's memory cannot be shared with another process");
         }
-        int[] files = new int[ram.size()];
-        payload().putInt(ram.size()).putInt(0);
-        for (int i = 0; i < files.length; i++) {
-            MemoryRegion region = ram.get(i);
-            files[i] = file;
-            message.putLong(region.guestAddress()).putLong(region.sizeBytes());
-            message.putLong(region.address()).putLong(region.address() - memory.address());
+        payload().putInt(files.length).putInt(0);
+        for (MemoryBlock block : memory.blocks()) {
+            for (MemoryRegion region : block.regions()) {
+                message.putLong(region.guestAddress()).putLong(region.sizeBytes());
+                message.putLong(region.address()).putLong(region.address() - block.address());
+            }
         }
         exchange(SET_MEM_TABLE, files);
     }

@@ -1,0 +1,90 @@
+package dev.stardust.vm.actor;
+
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.guest.GuestAgents;
+import dev.stardust.vm.guest.MemoryCommand;
+import dev.stardust.vm.persistence.PersistentMemories;
+import dev.stardust.vm.spec.StoredSave;
+import dev.stardust.vm.worker.RemoteMachine;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/** Handles client requests for the persistent memory and the balloon of a host's VMs. Runs on the thread of {@link HostActor}. */
+record MemoryRequestHandler(VmHost host, GuestAgents agents) {
+    private static final Duration COMMAND_TIMEOUT = Duration.ofMinutes(2);
+
+    /** After this time, a guest that hangs or still boots is saved or shown as it is. */
+    private static final Duration SYNC_TIMEOUT = Duration.ofSeconds(3);
+
+    /** {@code vm} is null if the host does not have the VM. */
+    void handle(MemoryRequest request, HostActor.HostedVm vm) {
+        CompletableFuture.completedStage(vm)
+                .thenCompose(known -> perform(request, known))
+                .exceptionally(failure -> new MemoryRequest.Response(
+                        VmReply.failed(
+                                request.vm(),
+                                Causes.of(failure) instanceof ClusterException e ? e.code() : ErrorCode.REFUSED,
+                                Causes.text(failure)),
+                        null,
+                        null))
+                .thenAccept(request.replyTo()::tell);
+    }
+
+    private CompletionStage<MemoryRequest.Response> perform(MemoryRequest request, HostActor.HostedVm vm) {
+        String name = request.vm();
+        if (vm == null || vm.record().spec().extras().persistentMemory() == null) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "VM " + name + " has not started with persistent memory on its host yet. Try again shortly");
+        }
+        boolean running = vm.view().in(VmState.RUNNING, VmState.OUTGOING);
+        boolean possible =
+                switch (request.verb()) {
+                    case SHOW -> true;
+                    case STORE -> running || vm.record().state().rests();
+                    case SAVE, GUEST_COMMAND -> running;
+                };
+        if (!possible) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "VM " + name + " is not running: its state is " + vm.view().state()
+                            + (vm.record().state().rests()
+                                    ? ". Run 'stardust start " + name + "'"
+                                    : ". Try again shortly"));
+        }
+        ResolvedSpec spec = vm.record().spec();
+        PersistentMemories memories = host.persistentMemories().orElseThrow();
+        CompletionStage<Void> guest = CompletableFuture.completedStage(null);
+        if (request.verb() == MemoryRequest.Verb.GUEST_COMMAND) {
+            guest = MemoryCommand.run(agents, name, request.arguments(), COMMAND_TIMEOUT);
+        } else if (running) {
+            guest = sync(name);
+        }
+        return guest.thenCompose(done -> request.verb() == MemoryRequest.Verb.STORE
+                        ? memories.checkpoint(spec)
+                        : CompletableFuture.<StoredSave>completedStage(null))
+                .thenCompose(stored -> (request.verb() == MemoryRequest.Verb.SAVE
+                                ? memories.save(spec)
+                                : memories.status(spec))
+                        .thenApply(status -> new MemoryRequest.Response(VmReply.done(name), status, stored)));
+    }
+
+    /** Persistent regions share the reserve with the balloon. The guest reports their size before, and applies its new limit after. */
+    CompletionStage<?> setBalloon(HostActor.HostedVm vm, RemoteMachine machine, long bytes) {
+        if (vm.record().spec().extras().persistentMemory() == null) {
+            return machine.tell("balloon", bytes);
+        }
+        return sync(machine.name())
+                .thenCompose(synced -> host.persistentMemories().orElseThrow().setBalloon(machine, bytes))
+                .thenCompose(set -> sync(machine.name()));
+    }
+
+    private CompletionStage<Void> sync(String vm) {
+        return MemoryCommand.run(agents, vm, List.of("sync"), SYNC_TIMEOUT).exceptionally(unresponsive -> null);
+    }
+}

@@ -1,0 +1,39 @@
+package dev.stardust.vm.persistence;
+
+import dev.stardust.vm.catalog.MemoryEntry;
+import dev.stardust.vm.persistence.save.BootState;
+import dev.stardust.vm.spec.StoredSave;
+
+/** Where the regions of a VM that boots on a host come from. */
+sealed interface SaveSource {
+    /** The save file on that host. */
+    record Local() implements SaveSource {}
+
+    record Stored(StoredSave save) implements SaveSource {}
+
+    record Empty(BootState state) implements SaveSource {}
+
+    /** Chooses the source. {@code hasFile} tells whether the host has a save file. */
+    static SaveSource of(MemoryEntry entry, StoredSave ofSpec, String host, boolean hasFile) {
+        if (entry.next() != null || entry.head() == null) {
+            StoredSave save = entry.next() != null ? entry.next() : ofSpec;
+            return save != null && save.exists() ? new Stored(save) : new Empty(BootState.EMPTY);
+        }
+        if (hasFile) {
+            return new Local();
+        }
+        if (entry.head().host().equals(host)) {
+            return new Empty(new BootState(BootState.Kind.REJECTED, "the save file is missing"));
+        }
+        // The VM has failed over, or was moved while it was stopped.
+        if (ofSpec != null && ofSpec.exists() && (entry.replica() == null || ofSpec.sequence() >= entry.sequence())) {
+            return new Stored(ofSpec);
+        }
+        return entry.replica() != null
+                ? new Stored(entry.replica())
+                : new Empty(
+                        new BootState(
+                                BootState.Kind.LOST,
+                                "the regions stayed on the VM's previous host. With 'durability: replicated' they survive a failover"));
+    }
+}

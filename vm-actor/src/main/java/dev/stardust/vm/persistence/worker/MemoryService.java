@@ -1,0 +1,282 @@
+package dev.stardust.vm.persistence.worker;
+
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.hypervisor.libc.Errno;
+import dev.stardust.hypervisor.machine.ExtensibleMachine;
+import dev.stardust.hypervisor.machine.MachineStatus;
+import dev.stardust.hypervisor.machine.MachineStatus.Phase;
+import dev.stardust.hypervisor.memory.MemoryBlock;
+import dev.stardust.vm.persistence.save.RejectedSaveException;
+import dev.stardust.vm.worker.EventSink;
+import dev.stardust.vm.worker.HostedMachine;
+import dev.stardust.vm.worker.MemoryTransfer;
+import dev.stardust.vm.worker.WorkerCodec;
+import dev.stardust.vm.worker.WorkerException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Serves the persistent memory of one machine: answers the guest, saves periodically, and saves when the guest stops. */
+final class MemoryService {
+    private static final Logger LOG = LoggerFactory.getLogger(MemoryService.class);
+
+    /** After a request, the polling interval doubles from this value up to {@link #IDLE_POLL_NS}. */
+    private static final long BUSY_POLL_NS = TimeUnit.MICROSECONDS.toNanos(500);
+
+    private static final long IDLE_POLL_NS = TimeUnit.MILLISECONDS.toNanos(20);
+
+    /** Limits the load that a guest's saves put on the disk and the cluster state. */
+    private static final long REQUESTED_SAVE_GAP_NS = TimeUnit.MILLISECONDS.toNanos(100);
+
+    private static final long REPLICATION_TIMEOUT_NS = TimeUnit.MINUTES.toNanos(2);
+
+    private final HostedMachine vm;
+    private final ExtensibleMachine machine;
+    private final EventSink events;
+    private final MemoryOps.Open opened;
+    private final GuestRegions regions;
+    private final MemorySaver saver;
+    private final SaveTransfer transfer;
+
+    // Guarded by the saver.
+    private String problem = "";
+    private long savedNs = System.nanoTime();
+    private boolean announced;
+    private boolean finished;
+    private boolean closed;
+    private long confirmed;
+    private RequestedSave requested;
+
+    /** A save whose response waits for its replica. */
+    private record RequestedSave(ControlArea.Request request, long sequence, long sinceNs) {}
+
+    private MemoryService(HostedMachine vm, EventSink events, MemoryOps.Open opened) {
+        this.vm = vm;
+        this.events = events;
+        this.opened = opened;
+        machine = vm.machineAs(ExtensibleMachine.class);
+        MemoryBlock block = machine.addedMemory().stream()
+                .filter(added -> added.kind() == MemoryBlock.Kind.PERSISTENT)
+                .findFirst()
+                .orElseThrow();
+        regions = new GuestRegions(block, opened.settings());
+        saver = new MemorySaver(
+                machine,
+                block,
+                regions,
+                Path.of(vm.spec().persistent().directory()),
+                opened.key(),
+                !vm.spec().devices().folders().isEmpty());
+        transfer = new SaveTransfer(this, saver, opened.minimum());
+    }
+
+    static MemoryOps.Report open(HostedMachine vm, EventSink events, MemoryOps.Open request) throws IOException {
+        return new MemoryService(vm, events, request).load();
+    }
+
+    static MemoryService of(HostedMachine vm) {
+        for (MemoryTransfer block : vm.blocks()) {
+            if (block instanceof SaveTransfer persistent) {
+                return persistent.service;
+            }
+        }
+        throw new WorkerException(WorkerException.Code.CONFLICT, "VM " + vm.name() + " has no persistent memory");
+    }
+
+    private MemoryOps.Report load() throws IOException {
+        synchronized (saver) {
+            if (machine.statusNow().phase() != Phase.CREATED
+                    || !vm.beforeDestroy(() -> CompletableFuture.runAsync(this::close))) {
+                throw new IOException("the machine of VM " + vm.name() + " is not waiting to start: "
+                        + machine.statusNow().reason());
+            }
+            try {
+                if (opened.source() != MemoryOps.Source.MIGRATION) {
+                    MemoryLoader.load(saver, opened, vm.spec().boot() != null);
+                }
+            } catch (RejectedSaveException e) {
+                return new MemoryOps.Report(saver.state(), e.getMessage());
+            }
+            if (vm.spec().boot() != null && regions.borrowedBytes() > 0) {
+                reinflateBalloon();
+            }
+            vm.attach(saver.block, transfer);
+            Daemons.named("memory-" + vm.name()).newThread(this::serve).start();
+            return report();
+        }
+    }
+
+    /** A guest boots with an empty balloon, but the regions still use the memory that they took from it. */
+    private void reinflateBalloon() {
+        try {
+            setBalloon(regions.borrowedBytes());
+        } catch (IOException | CompletionException e) {
+            LOG.warn("the regions of VM {} exceed its reserve, and cannot grow: {}", vm.name(), Causes.text(e));
+        }
+    }
+
+    private void serve() {
+        long pollNs = IDLE_POLL_NS;
+        while (true) {
+            LockSupport.parkNanos(pollNs);
+            synchronized (saver) {
+                if (finished || closed) {
+                    return;
+                }
+                pollNs = saver.file() != null && step() ? BUSY_POLL_NS : Math.min(2 * pollNs, IDLE_POLL_NS);
+            }
+        }
+    }
+
+    /** Returns whether the guest has sent a request. A paused guest is being copied, so its memory must not change. */
+    private boolean step() {
+        Phase phase = machine.statusNow().phase();
+        if (phase == Phase.ENDED || phase == Phase.FAILED) {
+            finish(); // The node may be down.
+        }
+        if (phase != Phase.RUNNING) {
+            return false;
+        }
+        if (!announced) {
+            announce();
+        }
+        if (System.nanoTime() - savedNs
+                >= TimeUnit.SECONDS.toNanos(opened.settings().saveEveryS())) {
+            regions.compact();
+            attempt(false);
+        }
+        if (requested != null) {
+            answerSave();
+            return false;
+        }
+        Optional<ControlArea.Request> request = regions.control().pending();
+        request.ifPresent(this::handle);
+        return request.isPresent();
+    }
+
+    private void handle(ControlArea.Request request) {
+        if (request.operation() != GuestRegions.SAVE) {
+            regions.answer(request);
+        } else if (System.nanoTime() - savedNs >= REQUESTED_SAVE_GAP_NS) {
+            attempt(false);
+            requested = new RequestedSave(request, saver.state().sequence(), savedNs);
+        }
+    }
+
+    private void answerSave() {
+        boolean done = problem.isEmpty() && (!opened.settings().replicated() || confirmed >= requested.sequence());
+        if (done || !problem.isEmpty() || System.nanoTime() - requested.sinceNs() > REPLICATION_TIMEOUT_NS) {
+            regions.control().respond(requested.request(), done ? 0 : Errno.EIO, List.of());
+            requested = null;
+        }
+    }
+
+    private void attempt(boolean stopped) {
+        MemoryOps.Report before = report();
+        try {
+            saver.save(stopped);
+            problem = "";
+        } catch (IOException | RuntimeException e) {
+            problem = "cannot save the persistent memory: " + Causes.text(e);
+            LOG.warn("VM {}: {}", vm.name(), problem);
+        }
+        savedNs = System.nanoTime();
+        if (!report().equals(before)) {
+            announce();
+        }
+    }
+
+    private void announce() {
+        announced = true;
+        events.emit(MemoryOps.SAVED_EVENT, WorkerCodec.emptyBody().put("vm", vm.name()));
+    }
+
+    MemoryOps.Report report() {
+        synchronized (saver) {
+            return new MemoryOps.Report(saver.state(), problem);
+        }
+    }
+
+    MemoryOps.Report save() throws IOException {
+        synchronized (saver) {
+            requireOpen();
+            if (!finished) {
+                attempt(false);
+            }
+            return report();
+        }
+    }
+
+    /** If QEMU was killed or the VMM has failed, the last save stays: the memory may be corrupt. */
+    MemoryOps.Report finish() {
+        synchronized (saver) {
+            if (!finished && !closed && saver.file() != null) {
+                finished = true;
+                machine.pause()
+                        .toCompletableFuture()
+                        .exceptionally(stoppedAlready -> null)
+                        .join();
+                MachineStatus status = machine.statusNow();
+                if (status.phase() != Phase.CREATED
+                        && (status.phase() != Phase.FAILED || status.reason().equals(MachineStatus.PANIC))) {
+                    attempt(true);
+                }
+            }
+            return report();
+        }
+    }
+
+    MemoryOps.Report setBalloon(long bytes) throws IOException {
+        synchronized (saver) {
+            requireOpen();
+            if (bytes < regions.borrowedBytes()) {
+                throw new IOException(
+                        "cannot deflate the balloon of VM " + vm.name() + " below " + (regions.borrowedBytes() >> 20)
+                                + " MiB: its persistent regions use that memory. Remove a region with 'stardust memory unmark "
+                                + vm.name() + " NAME'");
+            }
+            machine.tell("balloon", bytes).toCompletableFuture().join();
+            regions.setBalloon(bytes);
+            return report();
+        }
+    }
+
+    MemoryOps.Report confirm(long sequence) {
+        synchronized (saver) {
+            confirmed = Math.max(confirmed, sequence);
+            return report();
+        }
+    }
+
+    private void requireOpen() throws IOException {
+        if (closed || saver.file() == null) {
+            throw new IOException("VM " + vm.name() + " is not running on this host");
+        }
+    }
+
+    /** Saves a machine that is destroyed while it runs, for example with its worker. One that has migrated away is paused. */
+    private void close() {
+        synchronized (saver) {
+            if (machine.statusNow().phase() != Phase.PAUSED) {
+                finish();
+            }
+            closed = true;
+            try {
+                transfer.close();
+                if (saver.file() != null) {
+                    saver.file().close();
+                }
+            } catch (IOException e) {
+                LOG.warn("cannot close the save file of VM {}: {}", vm.name(), e.getMessage());
+            }
+        }
+    }
+}
