@@ -81,12 +81,13 @@ final class BundleCommand {
         int read(BundleFile bundle, BundleContents contents, Signer signer, PrintWriter out) throws IOException {
             PackedVm packed = contents.vm();
             if (json) {
-                out.println(ApiClient.JSON.readTree(packed.json()).toPrettyString());
+                out.println(ApiClient.JSON
+                        .readTree(packed.withoutRegionsKey().json())
+                        .toPrettyString());
                 return 0;
             }
             out.println("vm          " + packed.name());
-            out.println("packed as   " + (packed.hasMemory() ? "memory and disks" : "disks only") + " at "
-                    + Printable.of(packed.made()));
+            out.println("packed as   " + packed.included() + " at " + Printable.of(packed.made()));
             out.println("machine     " + packed.size());
             out.println("secrets     "
                     + (packed.secrets().isEmpty() ? "none" : Printable.of(String.join(", ", packed.secrets()))));

@@ -1,12 +1,15 @@
 package dev.stardust.ops.cli;
 
 import dev.stardust.chunk.http.HttpAccess;
+import dev.stardust.cluster.security.KeyEnvelope;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Bundles.Checked;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.vm.bundle.BundleFile;
+import dev.stardust.vm.bundle.BundleKey;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.util.HexFormat;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.BiFunction;
@@ -29,6 +32,7 @@ final class BundleRun {
     // Set once the file has been opened.
     private String shown;
     private String key;
+    private boolean hasRegions;
 
     private int seenRunning;
 
@@ -87,7 +91,7 @@ final class BundleRun {
 
     private <A> A withBundle(ApiClient client, String file, BiFunction<Bundles.File, Checked, A> use) {
         Function<String, A> ask = path -> {
-            Bundles.File at = new Bundles.File(path, key);
+            Bundles.File at = new Bundles.File(path, hasRegions ? sealedKey(client) : key);
             Checked checked = client.ask(Bundles.CHECK, at);
             printSigner(shown, checked);
             return use.apply(at, checked);
@@ -107,6 +111,24 @@ final class BundleRun {
                 : Upload.to(client, CliContext.current().path(file), null, ask);
     }
 
+    /** Encrypts the bundle's key for the node, because it unlocks persistent memory and the connection may lack TLS. */
+    private String sealedKey(ApiClient client) {
+        try {
+            return KeyEnvelope.sealKey(
+                    HexFormat.of().parseHex(key),
+                    client.ask(Bundles.OFFER, null).key());
+        } catch (CliException e) {
+            throw e.exitCode() != CliException.NOT_FOUND
+                    ? e
+                    : new CliException(
+                            CliException.REFUSED,
+                            shown
+                                    + " has persistent memory, which the node's version does not support: upgrade the node");
+        } catch (IOException e) {
+            throw new CliException(CliException.REFUSED, "cannot send the key of " + shown + ": " + e.getMessage());
+        }
+    }
+
     /** Opens the bundle locally, to detect errors early and to ask for its password only once. */
     void openLocally(String file) {
         if (shown != null) {
@@ -118,7 +140,11 @@ final class BundleRun {
         }
         try (BundleFile bundle = open(file)) {
             shown = bundle.toString();
-            key = bundle.isEncrypted() ? bundle.key(password.read(shown)).hex() : null;
+            if (bundle.isEncrypted()) {
+                BundleKey derived = bundle.key(password.read(shown));
+                hasRegions = bundle.contents(derived).vm().hasRegions();
+                key = derived.hex();
+            }
         } catch (IOException e) {
             throw new CliException(CliException.REFUSED, e.getMessage());
         }

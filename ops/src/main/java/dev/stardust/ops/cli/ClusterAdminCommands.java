@@ -96,7 +96,8 @@ final class ClusterAdminCommands {
             description = {
                 "Back up the cluster state to a file.",
                 "The backup records the names and locations of everything in the cluster. It does not"
-                        + " contain disk or memory data (chunks)."
+                        + " contain disk or memory data (chunks), or the cluster key that persistent memory needs: back"
+                        + " up keys/ of one data directory separately."
             },
             footer = "stardust cluster backup cluster.backup")
     static final class Backup implements Callable<Integer> {
@@ -156,6 +157,36 @@ final class ClusterAdminCommands {
                 Files.deleteIfExists(made);
                 Files.delete(folder);
             }
+        }
+    }
+
+    @Command(
+            name = "reset-key",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Abandon a cluster key that is lost on all hosts.",
+                "New VMs can then use persistent memory again. Existing VMs and snapshots with persistent memory"
+                        + " stay unreadable: remove them. The command fails while any host has the key."
+            },
+            footer = "stardust cluster reset-key")
+    static final class ResetKey implements Callable<Integer> {
+        @Mixin
+        private NodeOptions node;
+
+        @Option(
+                names = {"-y", "--yes"},
+                description = "Do not ask for confirmation.")
+        private boolean yes;
+
+        @Override
+        public Integer call() throws IOException {
+            if (!yes && !Confirmation.isGiven("All saved persistent memory will stay unreadable. Continue?")) {
+                throw new CliException(
+                        CliException.REFUSED, "cancelled, nothing was changed: pass --yes to skip the confirmation");
+            }
+            String id = node.client().ask(Clusters.RESET_KEY, null).name();
+            CliContext.current().out().println("abandoned the cluster key " + id + "; the next use creates a new key");
+            return 0;
         }
     }
 

@@ -24,7 +24,8 @@ import picocli.CommandLine.Parameters;
             ClusterAdminCommands.Secure.class,
             ClusterAdminCommands.Backup.class,
             ClusterAdminCommands.Recover.class,
-            ClusterAdminCommands.Restore.class
+            ClusterAdminCommands.Restore.class,
+            ClusterAdminCommands.ResetKey.class
         })
 final class ClusterCommand {
     @Command(

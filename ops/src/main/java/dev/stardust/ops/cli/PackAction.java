@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.cluster.security.KeyEnvelope;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.vm.bundle.BundleWriter;
 import dev.stardust.vm.bundle.PackedVm;
@@ -52,7 +53,9 @@ abstract class PackAction implements Callable<Integer> {
             description = "Sign the bundle with this key file from 'stardust bundle keygen'.")
     private Path key;
 
-    @Option(names = "--encrypt", description = "Encrypt the bundle with a password.")
+    @Option(
+            names = "--encrypt",
+            description = "Encrypt the bundle with a password. Only an encrypted bundle includes persistent memory.")
     private boolean encrypt;
 
     @Spec
@@ -68,8 +71,13 @@ abstract class PackAction implements Callable<Integer> {
         BundleWriter.Options options = options();
         Boolean wanted = memory == null ? null : Boolean.valueOf(memory.with && !memory.without);
         ApiClient client = node.client();
-        Bundles.Contents found = Jobs.run(client, Bundles.PACK, new Bundles.Pack(of, wanted, encrypt), of, state -> {});
-        PackedVm vm = PackedVm.ofJson(found.vm().toString(), "the node");
+        PackedVm vm = prepare(client, of, wanted);
+        if (vm.hasPersistentMemory() && !encrypt) {
+            CliContext.current()
+                    .err()
+                    .println("stardust: the bundle omits the content of the persistent memory of " + of
+                            + ": add --encrypt to include it");
+        }
         try (ByteProgress bar = ByteProgress.of("packing " + of)) {
             BundleWriter.write(
                     target, vm, ids -> client.ask(Bundles.CHUNKS, ids).chunks(), options, bar::to);
@@ -79,11 +87,19 @@ abstract class PackAction implements Callable<Integer> {
                 "%s: %s, %s%s%s%n",
                 target,
                 Units.bytes(Files.size(target)),
-                vm.hasMemory() ? "memory and disks" : "disks only",
+                vm.included(),
                 encrypt ? ", encrypted" : "",
                 key == null ? "" : ", signed by " + options.signer().signer().name());
         out.flush();
         return 0;
+    }
+
+    private PackedVm prepare(ApiClient client, String of, Boolean withMemory) throws IOException {
+        KeyEnvelope envelope = encrypt ? new KeyEnvelope() : null;
+        Bundles.Pack request = new Bundles.Pack(of, withMemory, encrypt, encrypt ? envelope.offer() : null);
+        Bundles.Contents found = Jobs.run(client, Bundles.PACK, request, of, state -> {});
+        PackedVm vm = PackedVm.ofJson(found.vm().toString(), "the node");
+        return encrypt && found.sealedKey() != null ? vm.withRegionsKey(envelope.openKey(found.sealedKey())) : vm;
     }
 
     private BundleWriter.Options options() throws IOException {

@@ -22,6 +22,10 @@ public final class Bundles {
                             + " chunk's length (u32, big-endian) and bytes.")
             .withoutAudit()
             .withDownloadGcHold();
+    public static final Operation<Void, Clusters.Offer> OFFER = Operation.get(
+            "/bundles/offer",
+            Clusters.Offer.class,
+            "Return the public key to which a client can encrypt a bundle's key. It is valid until the node restarts.");
     public static final Operation<File, Checked> CHECK = Operation.post(
                     "/bundles/check",
                     File.class,
@@ -49,15 +53,27 @@ public final class Bundles {
      * @param of the name of a VM or snapshot
      * @param memory true to require memory, false for disks only; missing to include memory if there is any
      * @param encrypted whether the bundle will be encrypted; memory that may hold secrets is only exported if it is
+     * @param offer the client's one-time X25519 public key; required to export persistent memory
      */
-    public record Pack(@Needed String of, Boolean memory, boolean encrypted) {}
+    public record Pack(@Needed String of, Boolean memory, boolean encrypted, String offer) {
+        /** Creates a request that cannot export persistent memory. */
+        public Pack(String of, Boolean memory, boolean encrypted) {
+            this(of, memory, encrypted, null);
+        }
+    }
 
     /**
      * The description that a client writes into a bundle.
      *
      * @param vm the VM's configuration
+     * @param sealedKey the key of the persistent memory, encrypted to the request's offer; missing if there is none
      */
-    public record Contents(JsonNode vm) {}
+    public record Contents(JsonNode vm, String sealedKey) {
+        /** Creates the description of a VM without persistent memory. */
+        public Contents(JsonNode vm) {
+            this(vm, null);
+        }
+    }
 
     /** A batch of downloaded chunks, concatenated. */
     public record Chunks(byte[] chunks) {}
@@ -66,7 +82,8 @@ public final class Bundles {
      * A reference to a bundle file.
      *
      * @param path a path on the node's host, or a URL
-     * @param key the encryption key as 64 hex digits; missing if the bundle is not encrypted
+     * @param key the encryption key as 64 hex digits, or encrypted to the node's {@link Bundles#OFFER}; missing if the
+     *     bundle is not encrypted
      */
     public record File(@Needed String path, String key) {}
 

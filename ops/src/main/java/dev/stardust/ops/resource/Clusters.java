@@ -92,6 +92,13 @@ public final class Clusters {
             .withoutQuorum()
             .withoutGcHold();
 
+    public static final Operation<Void, Named> RESET_KEY = Operation.post(
+                    "/cluster/key/reset",
+                    Void.class,
+                    Named.class,
+                    "Abandon a cluster key that no host has any more, and return its id. The next use creates a new key.")
+            .withoutGcHold();
+
     private Clusters() {}
 
     /** The lifetime of a join token in seconds. The default is one hour. */

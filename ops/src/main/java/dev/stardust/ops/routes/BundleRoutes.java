@@ -9,6 +9,8 @@ import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.security.KeyEnvelope;
+import dev.stardust.cluster.security.KeyWrapper;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.FileWork;
@@ -18,6 +20,7 @@ import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Bundles.Checked;
 import dev.stardust.ops.resource.Bundles.Chunks;
 import dev.stardust.ops.resource.Bundles.Contents;
+import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
@@ -41,6 +44,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -65,6 +69,7 @@ final class BundleRoutes {
     private final UploadStore uploads;
     private final Supplier<Member> node;
     private final DeploymentRoutes deployments;
+    private KeyEnvelope envelope;
 
     BundleRoutes(Settings settings, UploadStore uploads, Supplier<Member> node, DeploymentRoutes deployments) {
         this.settings = settings;
@@ -77,6 +82,10 @@ final class BundleRoutes {
     void addTo(Routes routes) {
         routes.on(Bundles.PACK, call -> pack(call.body()))
                 .on(Bundles.CHUNKS, call -> chunks(call.body()))
+                .on(
+                        Bundles.OFFER,
+                        call -> CompletableFuture.completedStage(
+                                new Clusters.Offer(envelope().offer())))
                 .on(Bundles.CHECK, call -> check(call.body()))
                 .on(Bundles.RUN, call -> run(call.body(), call.job()))
                 .on(Bundles.IMPORT, call -> importSnapshot(call.body(), call.job()));
@@ -98,7 +107,7 @@ final class BundleRoutes {
             return member.withFiles(() ->
                             new BootFileStore(settings.name(), member.chunks().tier()).stored(vm))
                     .thenCompose(stored -> snapshot != null
-                            ? CompletableFuture.completedStage(contents(request, stored, snapshot.made()))
+                            ? contents(request, stored, snapshot.made())
                             : packNow(request, picture, stored));
         });
     }
@@ -106,15 +115,16 @@ final class BundleRoutes {
     private CompletionStage<Contents> packNow(Bundles.Pack request, Picture picture, ResolvedSpec now) {
         boolean disksAlone = Boolean.FALSE.equals(request.memory());
         PackedVm.of(now, "", disksAlone); // Rejects a VM that cannot be packed, before its state is saved.
+        new BundleRegions(request).requirePackable(picture, now);
         String made = Instant.now().truncatedTo(ChronoUnit.MILLIS).toString();
         // Quiesce the guest, because disks without their memory must be consistent by themselves.
         return node.get()
                 .snapshots()
                 .keepToPack(picture, request.of(), new Keeping(disksAlone && now.linux() != null, disksAlone, 0))
-                .thenApply(saved -> contents(request, saved.spec().withBoot(now.boot()), made));
+                .thenCompose(saved -> contents(request, saved.spec().withBoot(now.boot()), made));
     }
 
-    private static Contents contents(Bundles.Pack request, ResolvedSpec saved, String made) {
+    private CompletionStage<Contents> contents(Bundles.Pack request, ResolvedSpec saved, String made) {
         PackedVm vm = PackedVm.of(saved, made, Boolean.FALSE.equals(request.memory()));
         if (Boolean.TRUE.equals(request.memory()) && !vm.hasMemory()) {
             throw new ClusterException(
@@ -134,7 +144,10 @@ final class BundleRoutes {
                     "cannot pack " + request.of()
                             + ": one of its volumes has not been created yet. Start the VM once first");
         }
-        return new Contents(Json.tree(vm));
+        return vm.hasRegions()
+                ? inOwnThread(files, () -> new BundleRegions(request)
+                        .contents(vm, saved.extras().regions(), node.get(), Member.temporary(settings)))
+                : CompletableFuture.completedStage(new Contents(Json.tree(vm)));
     }
 
     private CompletionStage<Chunks> chunks(byte[] asked) {
@@ -178,12 +191,15 @@ final class BundleRoutes {
 
     /** Reads on a separate thread, because a slow read must not occupy the threads that start VMs. */
     private <T> CompletionStage<T> reading(String where, FileWork<T> work) {
-        return (BundleFile.isOnWeb(where) ? downloads : files)
-                .run(() -> CompletableFuture.supplyAsync(() -> FileWork.done(work), download -> {
-                    Thread thread = new Thread(download, "bundle-download");
-                    thread.setDaemon(true);
-                    thread.start();
-                }));
+        return inOwnThread(BundleFile.isOnWeb(where) ? downloads : files, work);
+    }
+
+    private static <T> CompletionStage<T> inOwnThread(AsyncPermits permits, FileWork<T> work) {
+        return permits.run(() -> CompletableFuture.supplyAsync(() -> FileWork.done(work), download -> {
+            Thread thread = new Thread(download, "bundle-download");
+            thread.setDaemon(true);
+            thread.start();
+        }));
     }
 
     private String readable(String where) {
@@ -196,8 +212,20 @@ final class BundleRoutes {
         return Signer.read(settings.data().resolve(Signer.TRUSTED));
     }
 
-    private static BundleContents contents(BundleFile file, String key) throws IOException {
-        return file.contents(key == null ? null : BundleKey.ofHex(key));
+    private synchronized KeyEnvelope envelope() {
+        if (envelope == null) {
+            envelope = new KeyEnvelope();
+        }
+        return envelope;
+    }
+
+    private BundleContents contents(BundleFile file, String key) throws IOException {
+        if (key == null) {
+            return file.contents(null);
+        }
+        boolean sealed = key.contains(" ");
+        return file.contents(
+                BundleKey.ofHex(sealed ? HexFormat.of().formatHex(envelope().openKey(key)) : key));
     }
 
     /** Returns whether any host can resume the bundle's memory, as far as that is known before trying. */
@@ -239,16 +267,17 @@ final class BundleRoutes {
                             + " packed with --disk-only");
         }
         wanted.put("name", name).put("base", packed.name());
+        SnapshotEntry snapshot = bundle.snapshot(member.keys());
         String root = bundle.file().root();
 
         if (forRuns.knows(root, bundle.vm()) || !loadsLazily(bundle)) {
             forRuns.take(root, bundle.contents(), bundle.vm(), member.chunks().tier(), job::progress);
-            return deployments.run(wanted, bundle.snapshot(), job);
+            return deployments.run(wanted, snapshot, job);
         }
         try (BundleSupply supply = new BundleSupply(bundle.contents(), bundle.vm(), member.chunks())) {
             supply.offer();
             CompletableFuture<Plan> started =
-                    deployments.run(wanted, bundle.snapshot(), job).toCompletableFuture();
+                    deployments.run(wanted, snapshot, job).toCompletableFuture();
             new LazyBundleRun(member, picture, name, packed, job).readWhileStarting(supply, started);
             forRuns.note(root, bundle.vm());
             return started;
@@ -271,7 +300,7 @@ final class BundleRoutes {
                             request.name() == null ? bundle.vm().vm().name() : request.name());
                     // Copy every chunk, which also repairs hosts that lack their replicas.
                     bundle.contents().copy(bundle.vm(), node.get().chunks().tier(), job::progress);
-                    return bundle.snapshot();
+                    return bundle.snapshot(node.get().keys());
                 })
                 .thenCompose(moment -> {
                     String name = request.name() == null ? moment.spec().name() : request.name();
@@ -297,8 +326,8 @@ final class BundleRoutes {
 
     /** A bundle that passed the trust check, and its VM adapted to this cluster. */
     private record Opened(Picture picture, BundleFile file, BundleContents contents, PackedVm vm) {
-        SnapshotEntry snapshot() {
-            return new SnapshotEntry(vm.vm(), vm.made(), null, null, 0, 0);
+        SnapshotEntry snapshot(KeyWrapper keys) throws IOException {
+            return new SnapshotEntry(vm.importedWith(keys), vm.made(), null, null, 0, 0);
         }
     }
 
@@ -318,6 +347,9 @@ final class BundleRoutes {
                         PackedVm packed = contents.vm();
                         if (!packed.vm().boot().files().isEmpty()) {
                             picture.requireLevel(HostEntry.HANDOVER_LEVEL);
+                        }
+                        if (packed.hasPersistentMemory()) {
+                            picture.requireLevel(HostEntry.PERSISTENT_MEMORY_LEVEL);
                         }
                         PackedVm vm = withSecrets(
                                 canResumeMemory(packed, picture) ? packed : packed.disksAlone(), request.secrets());

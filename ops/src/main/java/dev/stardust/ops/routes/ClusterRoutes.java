@@ -4,11 +4,14 @@ import dev.stardust.chunk.store.StoreStats;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.ring.RingSnapshot;
+import dev.stardust.cluster.security.keys.KeyEntries;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.HostNames;
 import dev.stardust.ops.member.IncompleteHost;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.SingleCount;
+import dev.stardust.ops.resource.Clusters;
+import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Admitted;
 import dev.stardust.ops.resource.Nodes.Cluster;
@@ -45,6 +48,7 @@ final class ClusterRoutes {
     void addTo(Routes routes) {
         routes.on(Nodes.MEMORY, call -> memory())
                 .on(Nodes.ADMIT, call -> admit(call.body()))
+                .on(Clusters.RESET_KEY, call -> resetKey())
                 .on(Nodes.CLUSTER, call -> cluster())
                 .on(Nodes.HOSTS, call -> hosts());
     }
@@ -53,6 +57,15 @@ final class ClusterRoutes {
         return node.get()
                 .memory()
                 .thenApply(m -> new Memory(m.guestBytes(), m.hypervisorBytes(), m.workerBytes(), m.nodeBytes()));
+    }
+
+    private CompletionStage<Named> resetKey() {
+        Member member = node.get();
+        return member.registry()
+                .change(
+                        "resetting the cluster key",
+                        state -> KeyEntries.reset(state, member.catalog().now()::hostName))
+                .thenApply(Named::new);
     }
 
     private CompletionStage<Admitted> admit(Newcomer newcomer) {

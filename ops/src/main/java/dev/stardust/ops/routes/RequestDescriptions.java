@@ -24,6 +24,7 @@ final class RequestDescriptions {
             Map.entry(Clusters.TOKEN, "create a join token"),
             Map.entry(Clusters.SECURE, "switch the cluster to TLS"),
             Map.entry(Clusters.RECOVER, "recover the cluster state, or preview the recovery"),
+            Map.entry(Clusters.RESET_KEY, "reset the cluster key"),
             Map.entry(Clusters.REJOIN, "rejoin the recovered cluster"),
             Map.entry(Deployments.DEPLOY, "deploy %s"),
             Map.entry(Deployments.APPLY, "deploy plan %s"),

@@ -8,6 +8,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
+import dev.stardust.cluster.security.keys.KeyEntries;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MoveEntry;
@@ -21,6 +22,23 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class DeparturesTest {
+    @Test
+    void rejectsRemovingTheLastHostWithTheClusterKey() {
+        List<Op> ops = List.of(
+                new Op.Put(KeyEntries.ID, "\"1\""),
+                new Op.Put(KeyEntries.of("a"), "\"holds 1\""),
+                new Op.Put(KeyEntries.of("b"), "\"holds 1\""),
+                new Op.Put(KeyEntries.of("c"), "\"requests x\""));
+        RegistryState both =
+                RegistryState.EMPTY.apply(1, 1, new Txn("all", List.of(), ops)).state();
+        Departures.requireOtherKeyHolder(both, "a", "alpha", "");
+
+        RegistryState one = both.apply(1, 2, new Txn("rm", List.of(), Departures.forgetting(Picture.of(both), "b")))
+                .state();
+        assertThrows(ClusterException.class, () -> Departures.requireOtherKeyHolder(one, "a", "alpha", ""));
+        Departures.requireOtherKeyHolder(one, "c", "gamma", "");
+    }
+
     @Test
     void rejectsRemovingAHostWhereAMigratingVmMayRun() {
         ResolvedSpec spec = new ResolvedSpec(

@@ -43,6 +43,7 @@ public final class BundleContents implements ChunkSource {
             throw BundleFormat.damaged(file, "the configuration length");
         }
         vm = PackedVm.ofJson(new String(contents, 4, json, StandardCharsets.UTF_8), file);
+        vm.requireProtectedRegions(key != null, file);
         index = in.position(4 + json).slice().order(ByteOrder.LITTLE_ENDIAN);
         int count = index.capacity() / entryBytes();
         offsets = new long[count + 1];

@@ -54,6 +54,7 @@ public final class BundleWriter {
      */
     public static void write(Path target, PackedVm vm, ChunkBatch.Node node, Options options, Progress progress)
             throws IOException {
+        vm.requireProtectedRegions(options.password() != null, target);
         AtomicFile.write(target, file -> {
             // Removes the temporary file if the program is interrupted.
             file.path().toFile().deleteOnExit();

@@ -7,6 +7,7 @@ import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.security.KeyWrapper;
 import dev.stardust.hypervisor.memory.MemoryLayout;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.Json;
@@ -17,10 +18,12 @@ import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.HealthCheck;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.StoredBootFile;
+import dev.stardust.vm.spec.StoredSave;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.spec.Workload;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -38,8 +41,14 @@ import java.util.stream.Stream;
  * @param made when the VM was saved, ISO 8601
  * @param vm the VM's spec; secrets have names but no paths
  * @param wants the host resources that the VM used, or null for none
+ * @param regionsKey the key of the saved persistent memory in hex, or null. It is kept out of the spec, because specs
+ *     are stored in the cluster state
  */
-public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.Include.NON_NULL) Wants wants) {
+public record PackedVm(
+        String made,
+        ResolvedSpec vm,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Wants wants,
+        @JsonInclude(JsonInclude.Include.NON_NULL) String regionsKey) {
     private static final int MOST_CPUS = 32;
     private static final int MOST_DISKS = 8;
 
@@ -52,6 +61,11 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
     public static final long MOST_BOOT_BYTES = 1 << 30;
 
     private static final long MOST_STATE_BYTES = 15 << 20;
+
+    /** The size by which a save of persistent memory may exceed twice the limit of the regions. */
+    private static final long SAVE_OVERHEAD_MIB = 64;
+
+    private static final long MAX_SEQUENCE = 1L << 32;
 
     /**
      * The ports and host directories that the VM used. They are only suggested to the user, never granted
@@ -88,6 +102,11 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
                             folders.stream().map(path -> "-v FOLDER:" + path))
                     .collect(Collectors.joining(" "));
         }
+    }
+
+    /** Describes a VM without a key for its persistent memory. */
+    public PackedVm(String made, ResolvedSpec vm, Wants wants) {
+        this(made, vm, wants, null);
     }
 
     /** Describes a VM that used no host resources. */
@@ -133,7 +152,9 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
                 vm.networks().stream()
                         .map(nic -> new ResolvedSpec.Nic(null, null, nic.mtu(), nic.limitMbits(), List.of(), null))
                         .toList(),
-                vm.withFolders(List.of()).extras(),
+                vm.withFolders(List.of())
+                        .extras()
+                        .withRegions(withKey(vm.extras().regions(), null)),
                 null,
                 disksAlone ? null : vm.memory(),
                 disksAlone ? null : vm.state(),
@@ -150,6 +171,10 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
                 vm.id());
     }
 
+    private static StoredSave withKey(StoredSave save, String key) {
+        return save == null ? null : new StoredSave(save.manifest(), key, save.sequence(), save.approved());
+    }
+
     private static Map<String, String> secretsWithoutPaths(Workload workload) {
         Map<String, String> names = new LinkedHashMap<>();
         workload.secrets().keySet().forEach(name -> names.put(name, ""));
@@ -161,6 +186,60 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
         return vm.memory() != null;
     }
 
+    /** Whether the VM is configured with persistent memory. */
+    public boolean hasPersistentMemory() {
+        return vm.extras().persistentMemory() != null;
+    }
+
+    /** Whether the bundle includes the content of the VM's persistent memory. */
+    public boolean hasRegions() {
+        return vm.extras().regions() != null && vm.extras().regions().exists();
+    }
+
+    /** Returns a copy with other regions, and without any key for them. */
+    public PackedVm withRegions(StoredSave save) {
+        return new PackedVm(made, vm.withRegions(withKey(save, null)), wants);
+    }
+
+    /** Returns a copy with the key of the regions, for writing to an encrypted bundle. */
+    public PackedVm withRegionsKey(byte[] key) {
+        return new PackedVm(made, vm, wants, HexFormat.of().formatHex(key));
+    }
+
+    /** Returns a copy that is safe to display. */
+    public PackedVm withoutRegionsKey() {
+        return new PackedVm(made, vm, wants);
+    }
+
+    /** Returns the spec for the importing cluster, whose key store wraps the key of the regions. Blocks. */
+    public ResolvedSpec importedWith(KeyWrapper keys) throws IOException {
+        StoredSave save = vm.extras().regions();
+        return hasRegions()
+                ? vm.withRegions(withKey(save, keys.wrap(HexFormat.of().parseHex(regionsKey), save.manifest())))
+                : vm;
+    }
+
+    /** Rejects regions that lack their key, or whose key the bundle would expose. */
+    void requireProtectedRegions(boolean encrypted, Object file) throws BundleException {
+        if (hasRegions() && (!encrypted || regionsKey == null)) {
+            throw new BundleException(
+                    file + " has persistent memory, but " + (encrypted ? "not its key" : "is not encrypted")
+                            + ": create the bundle with 'stardust pack --encrypt'");
+        }
+    }
+
+    /** Returns which parts of the VM the bundle includes, for display. */
+    public String included() {
+        return (hasMemory() ? "memory and disks" : hasRegions() ? "disks" : "disks only")
+                + (hasRegions() ? " with persistent memory" : "");
+    }
+
+    /** Omits the key of the regions. */
+    @Override
+    public String toString() {
+        return withoutRegionsKey().json();
+    }
+
     /** The VM's name. */
     public String name() {
         return vm.name();
@@ -168,7 +247,11 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
 
     /** Returns a summary of the VM's size, for display. */
     public String size() {
-        return vm.memoryMib() + " MiB of memory, " + counted(vm.cpus().count(), "CPU") + ", "
+        return vm.memoryMib() + " MiB of memory, "
+                + (hasPersistentMemory()
+                        ? vm.extras().persistentMemory().sizeMib() + " MiB of persistent memory, "
+                        : "")
+                + counted(vm.cpus().count(), "CPU") + ", "
                 + counted(vm.disks().size(), "disk")
                 + (vm.extras().volumes().isEmpty()
                         ? ""
@@ -191,12 +274,13 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
                 : new PackedVm(
                         made,
                         vm.withSystem(vm.disks(), vm.linux(), vm.workload().withSecrets(files)),
-                        wants);
+                        wants,
+                        regionsKey);
     }
 
     /** Returns a copy without memory. */
     public PackedVm disksAlone() {
-        return new PackedVm(made, of(vm, made, true).vm(), wants);
+        return new PackedVm(made, of(vm, made, true).vm(), wants, regionsKey);
     }
 
     /** Returns the JSON that is stored in a bundle. */
@@ -216,7 +300,8 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
             said.vm().requireNoFolders();
             PackedVm known = of(said.vm(), Objects.toString(said.made(), ""), false);
             known.validate();
-            return new PackedVm(known.made(), known.vm(), said.wants());
+            said.validateRegions();
+            return new PackedVm(known.made(), known.vm(), said.wants(), said.regionsKey());
         } catch (ClusterException | IllegalArgumentException | NullPointerException e) {
             throw new BundleException(
                     "the VM description in " + file
@@ -252,6 +337,20 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
         if (hasMemory()) {
             requireId(vm.state());
             require(vm.hypervisor() != Hypervisor.AUTO);
+        }
+    }
+
+    private void validateRegions() {
+        StoredSave save = vm.extras().regions();
+        require(!hasPersistentMemory() || (vm.linux() != null && (hasRegions() || !hasMemory())));
+        if (hasRegions()) {
+            // With a wrapped key, a bundle could make a cluster decrypt the regions of another VM.
+            require(save.key() == null);
+            require(save.sequence() >= 0 && save.sequence() <= MAX_SEQUENCE);
+            require(save.approved() == null || save.approved().matches("\\p{Print}{1,256}"));
+            require(regionsKey == null || regionsKey.matches("[0-9a-f]{64}"));
+        } else {
+            require(regionsKey == null && (save == null || save.equals(StoredSave.EMPTY)));
         }
     }
 
@@ -301,6 +400,10 @@ public record PackedVm(String made, ResolvedSpec vm, @JsonInclude(JsonInclude.In
                     .forEach(manifest -> all.add(new Part(manifest, MOST_BOOT_BYTES)));
         }
         vm.boot().storedFiles().forEach(file -> all.add(new Part(file.manifest(), MOST_BOOT_BYTES)));
+        if (hasRegions()) {
+            long maxMib = 2L * vm.extras().persistentMemory().maxMib() + SAVE_OVERHEAD_MIB;
+            all.add(new Part(vm.extras().regions().manifest(), maxMib << 20));
+        }
         if (hasMemory()) {
             if (vm.hypervisor() == Hypervisor.QEMU) {
                 all.add(new Part(vm.state(), MOST_STATE_BYTES));

@@ -79,7 +79,7 @@ public final class ClusterKeyStore implements KeyWrapper, AutoCloseable {
                 && !KeyEntries.id(registry.now()).equals(Optional.of(id))
                 && !KeyEntries.id(await(registry.current())).equals(Optional.of(id))) {
             throw new IOException("cannot decrypt a stored key: it needs the cluster key " + id
-                    + ", which is not the key of this cluster");
+                    + ", which was reset or belongs to another cluster. Remove the VM or snapshot");
         }
         return obtain(id).unwrap(wrapped, context);
     }
@@ -107,10 +107,9 @@ public final class ClusterKeyStore implements KeyWrapper, AutoCloseable {
             awaitBriefly(() -> file.read(id).isPresent() || others(true).isEmpty());
         }
         return file.read(id)
-                .orElseThrow(
-                        () -> new UnavailableException(
-                                "the cluster key is not available: " + file.problem()
-                                        + ", and no other host has sent the key. Start a node that has the key, or restore that file from another host or a backup"));
+                .orElseThrow(() -> new UnavailableException("the cluster key is not available: " + file.problem()
+                        + ", and no other host has sent the key. Start a node that has the key, or restore that"
+                        + " file from a backup. If the key is lost, see 'stardust cluster reset-key --help'"));
     }
 
     /** Keeps data from depending on a key that the failure of this host would destroy. */

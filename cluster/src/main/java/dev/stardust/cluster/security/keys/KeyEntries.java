@@ -1,9 +1,14 @@
 package dev.stardust.cluster.security.keys;
 
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 
 /**
@@ -43,6 +48,31 @@ public final class KeyEntries {
                         id.isPresent() && read(state, entry.key(), HOLDS).equals(id))
                 .map(entry -> entry.key().substring(of("").length()))
                 .collect(Collectors.toSet());
+    }
+
+    /**
+     * Returns the change that abandons a lost cluster key, so that the next use creates a new key. Its result is the
+     * id of the lost key. Fails with CONFLICT if any host, even one that is down, may still have the key.
+     *
+     * @param names returns the name of the host with a given id
+     */
+    public static Change<String> reset(RegistryState state, UnaryOperator<String> names) {
+        String id = id(state)
+                .orElseThrow(() -> new ClusterException(
+                        ErrorCode.NOT_FOUND, "this cluster has no cluster key to reset: the first use creates one"));
+        List<String> holders = holders(state).stream().map(names).sorted().toList();
+        if (!holders.isEmpty()) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot reset the cluster key: it still exists on " + String.join(", ", holders)
+                            + ". If such a host is down, start its node, or run 'stardust node rm --force HOST'");
+        }
+        return new Change<>(
+                state.under(ID).stream()
+                        .map(entry -> state.unchanged(entry.key()))
+                        .toList(),
+                List.of(new Op.Delete(ID)),
+                id);
     }
 
     /** Returns the rest of an entry's text, if the text starts with {@code stage}. */

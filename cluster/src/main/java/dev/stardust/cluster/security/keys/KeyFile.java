@@ -24,8 +24,8 @@ final class KeyFile {
 
     private final Path path;
 
-    /** The id of the key that this process generated, or null. */
-    private String generated;
+    /** The id of a key that this process generated and that has never been in use, or null. */
+    private String proposed;
 
     KeyFile(Path path) {
         this.path = path.toAbsolutePath();
@@ -33,6 +33,9 @@ final class KeyFile {
 
     /** Returns the key if the file is intact and the key has this id. */
     synchronized Optional<ClusterKey> read(String id) {
+        if (id.equals(proposed)) {
+            proposed = null;
+        }
         return read().filter(key -> key.id().equals(id));
     }
 
@@ -63,7 +66,7 @@ final class KeyFile {
         }
         ClusterKey key = ClusterKey.generate();
         write(key);
-        generated = key.id();
+        proposed = key.id();
         return key;
     }
 
@@ -73,7 +76,8 @@ final class KeyFile {
         Path temporary = Files.createTempFile(directory, "key", ".tmp"); // Created with mode 0600.
         try {
             Files.write(temporary, key.encoded(), StandardOpenOption.WRITE, StandardOpenOption.SYNC);
-            if (Files.exists(path) && read(generated).isEmpty()) {
+            if (Files.exists(path)
+                    && read().filter(old -> old.id().equals(proposed)).isEmpty()) {
                 Path kept = path.resolveSibling(path.getFileName() + ".replaced-" + UUID.randomUUID());
                 LOG.warn("{}: renaming it to {}", problem(), kept.getFileName());
                 Files.move(path, kept);

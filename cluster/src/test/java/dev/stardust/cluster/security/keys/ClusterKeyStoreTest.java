@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertThrowsExactly;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.registry.Eventually;
 import dev.stardust.cluster.registry.FakeRegistry;
 import dev.stardust.cluster.registry.Op;
@@ -211,6 +212,24 @@ class ClusterKeyStoreTest {
         assertArrayEquals(KEY, store.unwrap(WRAPPED, "vm-1"));
         awaitHolders("a", "b");
         Eventually.until("the file is private", () -> mode("a").equals("rw-------"));
+    }
+
+    @Test
+    void onlyAKeyThatNoHostHasCanBeReset() throws Exception {
+        start("b");
+        String wrapped = start("a").wrap(KEY, "vm-1");
+        stop("b");
+        Files.delete(file("a"));
+        assertThrows(UnavailableException.class, () -> start("a").wrap(KEY, "vm-2"));
+        awaitHolders("b");
+        assertThrows(ClusterException.class, () -> KeyEntries.reset(registry.now(), host -> host));
+
+        commit(new Op.Delete(KeyEntries.of("b")));
+        registry.change("reset", state -> KeyEntries.reset(state, host -> host))
+                .toCompletableFuture()
+                .join();
+        assertArrayEquals(KEY, start("c").unwrap(start("a").wrap(KEY, "vm-2"), "vm-2"));
+        assertThrowsExactly(IOException.class, () -> start("a").unwrap(wrapped, "vm-1"));
     }
 
     @Test
