@@ -99,6 +99,7 @@ enum {
     OP_HOLD,
     OP_RELEASE,
     OP_SET_MACS,
+    OP_MOUNT_PERSISTENT,
 };
 
 /* A stream that the host has opened. Its number is unrelated to its index in the table. */

@@ -7,6 +7,7 @@
 #include "identity.h"
 #include "modules.h"
 #include "mounts.h"
+#include "persistent/persistent.h"
 #include "power.h"
 #include "resolver.h"
 #include "root.h"
@@ -82,10 +83,10 @@ static bool boot_beside(char **arguments, char **variables) {
 }
 
 /* Loads the agent's drivers early. Initrds have little more than disk drivers, and udev would load ours late in the boot. */
-static void load_drivers(void) {
+static void load_drivers(const char *first, const char *second, const char *third) {
     pid_t pid = fork();
     if (pid == 0) {
-        execl("/sbin/modprobe", "modprobe", "-a", "-q", "virtio_net", "virtio_console", "vmw_vsock_virtio_transport", (char *)NULL);
+        execl("/sbin/modprobe", "modprobe", "-a", "-q", first, second, third, (char *)NULL);
         _exit(0);
     }
     if (pid > 0) {
@@ -111,7 +112,11 @@ void boot_follow(int proc) {
     cmdline_read(proc);
     close(proc);
     identity_claim_disk(true);
-    load_drivers();
+    if (persistent_is_wanted()) {
+        load_drivers("nd_pmem", "nd_e820", "ext4");
+        persistent_begin(false);
+    }
+    load_drivers("virtio_net", "virtio_console", "vmw_vsock_virtio_transport");
 }
 
 /* Does deferred work in a child: loads the remaining modules and frees the memory of the initramfs. */
@@ -179,17 +184,29 @@ static bool boot_own(char **arguments, char **variables) {
     int program = open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
     int first_root = open("/", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     modules_read();
-    if (!drivers_and_root() || !root_switch()) {
+    if (!drivers_and_root()) {
+        return false;
+    }
+    if (persistent_is_wanted()) {
+        modules_for("persistent");
+    }
+    if (!root_switch()) {
         return false;
     }
     take_name();
     identity_claim_disk(false);
     const char *init = cmdline_word("stardust.init");
     bool other = init != NULL && *init == '/';
+    if (!other) {
+        begin_system();
+    } else if (persistent_is_wanted()) {
+        mounts_run();
+    }
+    if (persistent_is_wanted()) {
+        persistent_begin(!other); /* The host asks for the result. */
+    }
     if (other) {
         leave_agent(program, "-");
-    } else {
-        begin_system();
     }
     root_grow_late();
     tidy_later(first_root);

@@ -15,5 +15,5 @@ done
 mkdir -p "$(dirname "$output")"
 # shellcheck disable=SC2086
 ${CC:-gcc} -Os -std=gnu17 -Wall -Wextra -Wshadow -Wconversion -Werror -fstack-protector-strong -D_FORTIFY_SOURCE=2 \
-  $static $flags -o "$output" "$here"/*.c
+  $static $flags -Xassembler -I"$here" -o "$output" "$here"/*.c "$here"/*/*.c
 [ -z "$static" ] || strip "$output"

@@ -44,16 +44,17 @@ static bool is_taken(int device, uint64_t at) {
     return false;
 }
 
-void grow(const char *disk, const char *folder) {
+void grow_leaving(const char *disk, const char *folder, uint64_t tail_bytes) {
     struct statfs fs;
     uint64_t bytes;
     int device = open(disk, O_RDONLY | O_CLOEXEC);
     int root = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (device >= 0 && root >= 0 && ioctl(device, BLKGETSIZE64, &bytes) == 0 && fstatfs(root, &fs) == 0
         && fs.f_type == EXT4_SUPER_MAGIC && (fs.f_flags & MS_RDONLY) == 0) {
+        bytes -= tail_bytes;
         uint64_t blocks = bytes / (uint64_t)fs.f_bsize;
         uint64_t end = end_of(device);
-        if (end != 0 && end < bytes && !is_taken(device, end) && ioctl(root, RESIZE_EXT4, &blocks) < 0) {
+        if (end != 0 && end < bytes && (tail_bytes > 0 || !is_taken(device, end)) && ioctl(root, RESIZE_EXT4, &blocks) < 0) {
             dprintf(2, "stardust-agent: cannot grow the file system on %s to the size of the disk: %s\n", disk, strerror(errno));
         }
     }
@@ -63,4 +64,8 @@ void grow(const char *disk, const char *folder) {
     if (root >= 0) {
         close(root);
     }
+}
+
+void grow(const char *disk, const char *folder) {
+    grow_leaving(disk, folder, 0);
 }

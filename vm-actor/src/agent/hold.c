@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 /* Timeouts count steps, because the clock can jump when a guest resumes from saved memory. */
-enum { STEP_MS = 100, MOST_STEPS = 200, HOOK_STEPS = 30, BEGIN_MS = 3000, MOST_FILES = 1024, PATH_BYTES = 40, CLOSE_RANGE = 436 };
+enum { STEP_MS = 100, MOST_STEPS = 200, HOOK_STEPS = 30, BEGIN_MS = 3000, PATH_BYTES = 40 };
 enum { SIGNAL_RESTORED = SIGUSR1, SIGNAL_COPY = SIGUSR2 };
 
 static const char hook[] = "/etc/stardust/resumed";
@@ -58,14 +58,6 @@ static bool seize_process(pid_t pid) {
     return (!of_kernel && any_of(threads, seize)) || seized;
 }
 
-static void close_files(void) {
-    if (syscall(CLOSE_RANGE, 3, ~0U, 0) < 0) {
-        for (int fd = 3; fd < MOST_FILES; fd++) {
-            close(fd);
-        }
-    }
-}
-
 static _Noreturn void become_hook(bool copy) {
     char *variables[] = {"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", NULL};
     process_leave_agent();
@@ -94,7 +86,7 @@ static _Noreturn void hold(void) {
     while (any_of("/proc", seize_process)) {
         /* They may have started new processes meanwhile. */
     }
-    close_files(); /* This signals to the agent that all processes are suspended. */
+    process_close_from(3); /* This signals to the agent that all processes are suspended. */
     int told = -1;
     for (int step = 0; step < MOST_STEPS && told < 0; step++) {
         told = sigtimedwait(&news, NULL, &(struct timespec){.tv_nsec = STEP_MS * 1000000L});

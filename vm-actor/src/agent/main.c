@@ -9,6 +9,7 @@
 #include "hold.h"
 #include "host.h"
 #include "network.h"
+#include "persistent/persistent.h"
 #include "poll.h"
 #include "power.h"
 #include "secrets.h"
@@ -122,10 +123,16 @@ static int serve_socket(const char *socket, const char *folder) {
 }
 
 int main(int count, char **arguments) {
+    if (count >= 1 && strcmp(basename(arguments[0]), PERSISTENT_COMMAND) == 0) {
+        return persistent_command(count - 1, arguments + 1);
+    }
     if (getpid() == 1) {
         return boot(arguments, environ) ? serve_machine() : 1;
     }
     take_standard_descriptors();
+    if (count >= 2 && strcmp(arguments[1], "--memory") == 0) {
+        return persistent_command(count - 2, arguments + 2);
+    }
     if (count >= 3 && count <= 4 && strcmp(arguments[1], "--unix") == 0) {
         return serve_socket(arguments[2], count == 4 ? arguments[3] : NULL);
     }

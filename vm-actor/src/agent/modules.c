@@ -176,9 +176,7 @@ bool modules_for_some(enum drivers which) {
     return any;
 }
 
-void modules_for_filesystem(const char *type) {
-    char pattern[64];
-    snprintf(pattern, sizeof pattern, "fs-%s", type);
+void modules_for(const char *pattern) {
     for (int i = 0; i < rule_count; i++) {
         if (strcmp(rules[i].pattern, pattern) == 0) {
             apply(&rules[i]);
@@ -186,12 +184,14 @@ void modules_for_filesystem(const char *type) {
     }
 }
 
+void modules_for_filesystem(const char *type) {
+    char pattern[64];
+    snprintf(pattern, sizeof pattern, "fs-%s", type);
+    modules_for(pattern);
+}
+
 void modules_for_later(int where) {
     folder = where;
-    for (int i = 0; i < rule_count; i++) {
-        if (strcmp(rules[i].pattern, "later") == 0) {
-            apply(&rules[i]);
-        }
-    }
+    modules_for("later");
     modules_for_devices();
 }

@@ -15,6 +15,8 @@ bool modules_for_devices(void);
 /* Subsets of the drivers, for modules_for_some(). */
 enum drivers { DRIVERS_OF_DISKS, DRIVERS_NEEDED, DRIVERS_ALL };
 bool modules_for_some(enum drivers which);
+/* Loads the modules of the lines with exactly this pattern. */
+void modules_for(const char *pattern);
 void modules_for_filesystem(const char *type);
 /* Loads the deferred modules. Their directory is passed as a descriptor, because its path may be gone by now. */
 void modules_for_later(int folder);

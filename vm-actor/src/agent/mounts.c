@@ -95,13 +95,17 @@ void mounts_tmp_in_memory(void) {
     close(covered);
 }
 
+void mounts_run(void) {
+    mount_at("tmpfs", "/run", MS_NOSUID | MS_NODEV, "mode=0755");
+}
+
 void mounts_of_system(void) {
     struct statvfs root;
     owns_system = true;
     mount_at("devpts", "/dev/pts", MS_NOSUID | MS_NOEXEC, "gid=5,mode=0620,ptmxmode=0666");
     mount_at("tmpfs", "/dev/shm", MS_NOSUID | MS_NODEV, "mode=1777");
     mount_at("mqueue", "/dev/mqueue", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
-    mount_at("tmpfs", "/run", MS_NOSUID | MS_NODEV, "mode=0755");
+    mounts_run();
     mount_at("cgroup2", "/sys/fs/cgroup", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
     if (statvfs("/", &root) == 0 && (root.f_flag & ST_RDONLY) != 0) {
         mounts_tmp_in_memory();

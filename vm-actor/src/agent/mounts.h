@@ -4,6 +4,8 @@
 
 /* Mounts /dev, /proc and /sys. */
 void mounts_begin(void);
+/* Mounts a tmpfs at /run. */
+void mounts_run(void);
 /* Mounts the other standard file systems. For PID 1, after the root is mounted. */
 void mounts_of_system(void);
 /* Mounts a tmpfs at /tmp for a read-only root, with a copy of the image's files. Volumes below it stay visible. */

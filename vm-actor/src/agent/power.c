@@ -5,6 +5,7 @@
 #include "filesystems.h"
 #include "host.h"
 #include "mounts.h"
+#include "persistent/persistent.h"
 #include "poll.h"
 #include "workload.h"
 
@@ -61,6 +62,7 @@ static void end_all(void) {
     while (!late && children_reap()) {
         host_step();
     }
+    persistent_stop_service();
     kill(-1, SIGKILL);
     /* Forward the final output of the exited processes. */
     late = false;
@@ -95,6 +97,7 @@ void power_go_on(void) {
         return;
     }
     end_all();
+    persistent_end();
     mounts_end();
     reboot(wanted == AGAIN ? RB_AUTOBOOT : RB_POWER_OFF);
     reboot((int)RB_HALT_SYSTEM); /* Fallback if the request is unsupported. */

@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "process.h"
 
+#include "persistent/persistent.h"
 #include "poll.h"
 
 #include <errno.h>
@@ -15,7 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { MAX_WORDS = 4096 };
+enum { MAX_WORDS = 4096, MOST_FILES = 1024, CLOSE_RANGE = 436 };
 
 static char default_path[] = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
@@ -57,6 +58,16 @@ static bool has_variable(char **variables, const char *name) {
     return false;
 }
 
+static void add_tools_to_path(char **variables) {
+    for (size_t i = 0; variables[i] != NULL; i++) {
+        char *longer;
+        if (strncmp(variables[i], "PATH=", 5) == 0 && asprintf(&longer, "%s:" PERSISTENT_TOOLS, variables[i]) > 0) {
+            free(variables[i]);
+            variables[i] = longer;
+        }
+    }
+}
+
 void plan_free(struct plan *plan) {
     free_words(plan->arguments);
     free_words(plan->variables);
@@ -88,6 +99,9 @@ bool plan_read(const struct frame *frame, struct plan *plan) {
     }
     if (!has_variable(plan->variables, "PATH")) {
         plan->variables[variables++] = strdup(default_path);
+    }
+    if (persistent_is_wanted()) {
+        add_tools_to_path(plan->variables);
     }
     if (!has_variable(plan->variables, "HOME")) {
         char *home = NULL;
@@ -138,6 +152,14 @@ void process_leave_agent(void) {
     }
     setsid();
     allow_to_be_killed();
+}
+
+void process_close_from(int first) {
+    if (syscall(CLOSE_RANGE, first, ~0U, 0) < 0) {
+        for (int fd = first; fd < MOST_FILES; fd++) {
+            close(fd);
+        }
+    }
 }
 
 /* Runs in the child. Errors are written to `told`, which closes without data if exec succeeds. */

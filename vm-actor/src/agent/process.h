@@ -46,5 +46,7 @@ void add_status(struct fields *fields, int status);
 
 /* For a child: drops the agent's signal settings, session and protection from the OOM killer. */
 void process_leave_agent(void);
+/* Closes this descriptor and all higher ones. */
+void process_close_from(int first);
 
 #endif

@@ -6,6 +6,7 @@
 #include "grow.h"
 #include "modules.h"
 #include "options.h"
+#include "persistent/persistent.h"
 #include "poll.h"
 
 #include <dirent.h>
@@ -56,7 +57,7 @@ bool root_mount(void) {
         return false;
     }
     modules_for_filesystem(type);
-    if (cmdline_word("stardust.volumes") != NULL) {
+    if (cmdline_word("stardust.volumes") != NULL || persistent_is_wanted()) {
         modules_for_filesystem("ext4");
     }
     unsigned long bits = options_read(flags == NULL ? "" : flags, 0, left);

@@ -5,6 +5,7 @@
 #include "hold.h"
 #include "identity.h"
 #include "network.h"
+#include "persistent/persistent.h"
 #include "poll.h"
 #include "power.h"
 #include "resolver.h"
@@ -165,6 +166,15 @@ static void shut_down(const struct frame *frame) {
     power_off(again);
 }
 
+static void mount_persistent(uint32_t stream) {
+    const char *wrong = persistent_begin(getpid() == 1);
+    if (wrong != NULL) {
+        fail(stream, 0, "%s", wrong);
+    } else {
+        done(stream);
+    }
+}
+
 void call(const struct frame *frame) {
     switch (number_field(frame, T_OPERATION, 0)) {
     case OP_METRICS:
@@ -216,6 +226,9 @@ void call(const struct frame *frame) {
         break;
     case OP_MOUNT_VOLUME:
         volume_mount(frame);
+        break;
+    case OP_MOUNT_PERSISTENT:
+        mount_persistent(frame->stream);
         break;
     case OP_SET_UP:
         set_up(frame);

@@ -38,6 +38,7 @@ public final class GuestAgent implements AutoCloseable {
     private static final int HOLD = 13;
     private static final int RELEASE = 14;
     private static final int SET_MACS = 15;
+    private static final int MOUNT_PERSISTENT = 16;
 
     private static final int MAX_METRICS = 256;
 
@@ -120,6 +121,11 @@ public final class GuestAgent implements AutoCloseable {
      */
     public CompletionStage<Void> mountFolder(String tag, String path, boolean readOnly) {
         return mount(AgentFields.FOLDER, tag, path, readOnly);
+    }
+
+    /** Mounts the VM's persistent memory, unless the guest did so during its boot. */
+    public CompletionStage<Void> mountPersistentMemory() {
+        return done(MOUNT_PERSISTENT, new AgentFields());
     }
 
     private CompletionStage<Void> mount(int by, String what, String path, boolean readOnly) {

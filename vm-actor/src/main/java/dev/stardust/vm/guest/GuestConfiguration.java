@@ -72,7 +72,7 @@ final class GuestConfiguration {
 
     /** Returns whether the guest needs {@link #prepare} before its main command. */
     static boolean needsPreparation(ResolvedSpec spec) {
-        return spec.extras().mounts() || asksAgent(spec.workload());
+        return spec.extras().mounts() || spec.extras().persistentMemory() != null || asksAgent(spec.workload());
     }
 
     private static boolean asksAgent(Workload workload) {
@@ -88,7 +88,7 @@ final class GuestConfiguration {
         });
     }
 
-    /** A volume or host directory to mount in the guest. */
+    /** A volume, a host directory or the persistent memory, to mount in the guest. */
     private record Mount(String path, String what, Supplier<CompletionStage<Void>> work) {
         CompletionStage<Void> make() {
             String failed = "cannot mount " + what + " at " + path;
@@ -115,6 +115,9 @@ final class GuestConfiguration {
                     folder.path(),
                     "host directory " + folder.folder(),
                     () -> agent.mountFolder(tag, folder.path(), folder.readOnly())));
+        }
+        if (spec.extras().persistentMemory() != null) {
+            mounts.add(new Mount("/run/persistent", "the persistent memory", agent::mountPersistentMemory));
         }
         mounts.sort(Comparator.comparing(Mount::path));
         CompletionStage<Void> mounted = CompletableFuture.completedFuture(null);

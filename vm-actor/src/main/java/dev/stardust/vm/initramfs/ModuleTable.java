@@ -52,6 +52,9 @@ record ModuleTable(Map<String, String> files, List<String> lines) {
             "nls_cp437",
             "nls_iso8859_1");
 
+    /** Loaded if the VM has persistent memory. With the driver first, the kernel does not search for one. */
+    private static final List<String> PERSISTENT = List.of("nd_pmem", "nd_e820");
+
     private static final String FILESYSTEM = "fs-";
 
     /** The agent's limit. */
@@ -76,6 +79,11 @@ record ModuleTable(Map<String, String> files, List<String> lines) {
         for (String name : LATER) {
             if (kernel.has(name)) {
                 add(kernel, "later", name, files, lines);
+            }
+        }
+        for (String name : PERSISTENT) {
+            if (kernel.has(name)) {
+                add(kernel, "persistent", name, files, lines);
             }
         }
         return new ModuleTable(files, lines);

@@ -23,6 +23,20 @@ public record PersistentDevice(long guestAddress, long sizeBytes) {
     /** One part in this many is added for block bitmaps and extent trees. */
     private static final int OVERHEAD_DIVISOR = 64;
 
+    /** This much RAM lies below 4 GiB on both hypervisors. */
+    private static final long LOW_RAM_BYTES = 2 * GIB;
+
+    private static final long MIN_INODES = 4096;
+    private static final long BYTES_PER_INODE = 64 << 10;
+
+    /** Independent of the host's defaults. With meta_bg, the file system can grow without reserved blocks. */
+    private static final String FEATURES = "none,has_journal,extent,huge_file,large_file,flex_bg,meta_bg,uninit_bg,"
+            + "sparse_super,dir_index,dir_nlink,filetype,ext_attr,extra_isize";
+
+    /** Stripes of 2 MiB align the extents for huge pages. A new file needs no zeroing. */
+    private static final String OPTIONS =
+            "stride=512,stripe_width=512,lazy_itable_init=1,lazy_journal_init=1,nodiscard,root_owner=0:0";
+
     /** Returns the device of a VM. It lies above the RAM on both hypervisors. */
     public static PersistentDevice of(int memoryMib, PersistentMemory memory) {
         long max = memory.maxMib() * MIB;
@@ -34,7 +48,9 @@ public record PersistentDevice(long guestAddress, long sizeBytes) {
     /** Returns the kernel arguments that create the device and make the guest agent mount it. */
     public String kernelArguments() {
         // QEMU maps the range as an NVDIMM, for which the nfit driver would create a second device.
-        return "memmap=" + sizeBytes / MIB + "M!" + guestAddress / MIB + "M module_blacklist=nfit stardust.persistent";
+        return "memmap=" + sizeBytes / MIB + "M!" + guestAddress / MIB + "M module_blacklist=nfit stardust.persistent"
+                // The NVDIMM slot makes Linux expect RAM above 4 GiB, and set aside 64 MiB for bounce buffers.
+                + (guestAddress <= 4 * GIB + LOW_RAM_BYTES ? " swiotlb=noforce" : "");
     }
 
     /** Creates a sparse file with the empty file system. */
@@ -55,7 +71,13 @@ public record PersistentDevice(long guestAddress, long sizeBytes) {
                         "-m",
                         "0",
                         "-N",
-                        "2048",
+                        Long.toString(Math.max(MIN_INODES, sizeBytes / BYTES_PER_INODE)),
+                        "-I",
+                        "256",
+                        "-O",
+                        FEATURES,
+                        "-E",
+                        OPTIONS,
                         "-J",
                         "size=4",
                         image.toString(),
