@@ -173,6 +173,7 @@ missing_packages() { # purpose
       command -v openssl >/dev/null || wanted+=(openssl)
       [ -e /usr/share/shim/debian-uefi-ca.der ] || wanted+=(shim-unsigned)
       command -v skopeo >/dev/null || wanted+=(skopeo)
+      command -v tcpdump >/dev/null || wanted+=(tcpdump)
       ;;
   esac
   case "$1" in

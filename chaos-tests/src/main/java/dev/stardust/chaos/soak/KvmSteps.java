@@ -28,7 +28,8 @@ final class KvmSteps {
             new Step("pack", KvmSteps::pack),
             new Step("balloon", KvmSteps::balloon),
             // Steps that need the second node come last, so that the others run without it.
-            new Step("migrate", KvmSteps::migrate));
+            new Step("migrate", KvmSteps::migrate),
+            new Step("persistent", KvmSteps::persistent));
 
     /** Creates a file that exists only in the guest's memory: a guest that still has it was resumed, not booted. */
     private static final String MARK_MEMORY = "echo resumed >/dev/mark";
@@ -122,6 +123,47 @@ final class KvmSteps {
             expect(host, cluster.inspect("mover").path("host").asText());
             requireResumed(cluster, "mover");
         }
+    }
+
+    /** Each change is made after a save, so only the dirty log can carry it further. */
+    private static void persistent(KvmCluster cluster) throws IOException, InterruptedException {
+        String append = "cd /run/persistent; printf %s >>file; cat file";
+        cluster.run("-d --name warm --host " + FIRST
+                + " --persistent-memory 8MiB,max=32MiB,saveEvery=1h busybox sleep 100000");
+        cluster.exec("warm", MARK_MEMORY + "; stardust-memory save; " + append.formatted("a"));
+        requireConfinedOnKvm(cluster, "warm");
+        long worker = cluster.inspect("warm").path("workerPid").asLong();
+        cluster.cli("exec -d warm sh -c", "sleep 2; reboot");
+        cluster.await("the guest has rebooted", () -> {
+            JsonNode vm = cluster.inspect("warm");
+            return vm.path("ready").asBoolean() && vm.path("workerPid").asLong() != worker;
+        });
+        expect(
+                "ab",
+                cluster.exec(
+                        "warm",
+                        "set -e; test ! -e /dev/mark; stardust-memory status | grep -q ^clean; "
+                                + append.formatted("b")));
+        cluster.cli("memory checkpoint warm");
+        cluster.exec("warm", append.formatted("c"));
+        cluster.cli("clone warm --name twin --host " + FIRST);
+        expect("abcx", cluster.exec("twin", append.formatted("x")));
+        cluster.cli("rm --force twin");
+
+        cluster.addSecondNode();
+        cluster.cli("migrate warm --to " + SECOND);
+        expect(
+                "abcd",
+                cluster.exec("warm", append.formatted("d") + "; stardust-memory save >/dev/null; echo unsaved >file"));
+        cluster.lab()
+                .shell("kill -9 " + cluster.inspect("warm").path("workerPid").asLong());
+        cluster.await(
+                "the VM has failed",
+                () -> cluster.inspect("warm").path("state").asText().equals("failed"));
+        cluster.cli("start warm");
+        expect("abcde", cluster.exec("warm", append.formatted("e")));
+        cluster.cli("memory rollback warm");
+        expect("abf", cluster.exec("warm", append.formatted("f")));
     }
 
     /** A clone's memory is a private mapping of a file, like that of a cached boot or a restored VM. */

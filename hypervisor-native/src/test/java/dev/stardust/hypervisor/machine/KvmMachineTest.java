@@ -2,6 +2,7 @@ package dev.stardust.hypervisor.machine;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -11,6 +12,7 @@ import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.machine.MachineSpec.Disk;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.hypervisor.memory.MemoryBlock;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -421,5 +423,33 @@ class KvmMachineTest {
         get(machine.destroy());
         assertTrue(failure(machine.resume()).contains("it was destroyed"));
         assertEquals(Phase.ENDED, machine.statusNow().phase());
+    }
+
+    @Test
+    void memoryThatIsAddedToARunningGuestHasItsOwnDirtyLog() throws Exception {
+        KvmMachine machine = machine("beyond");
+        get(machine.resume());
+        try (MemoryBlock overlapping = MemoryBlock.create(MemoryBlock.Kind.VOLATILE, 4 << 20, 1 << 20)) {
+            assertThrows(MachineException.class, () -> machine.addMemory(overlapping));
+        }
+        MemoryBlock block = MemoryBlock.create(MemoryBlock.Kind.PERSISTENT, 8 << 20, 1 << 20);
+        machine.addMemory(block);
+        assertEquals(List.of(block), machine.addedMemory());
+        DirtyBitmap dirty = DirtyBitmap.forBytes(block.sizeBytes());
+        assertFalse(machine.collectDirty(block, dirty));
+
+        machine.memory().putU64(TestGuests.COUNTER, 1);
+        machine.memory().putU8(0x805000, 1);
+        await("counting", () -> machine.memory().getU64(0x801000) > 0);
+        machine.whilePaused(() -> {
+            assertTrue(machine.collectDirty(block, dirty));
+            assertTrue(dirty.get(1) && dirty.get(5) && dirty.cardinality() == 2);
+            dirty.clear();
+            machine.collectDirty(block, dirty);
+            assertEquals(0, dirty.cardinality());
+        });
+        long count = machine.memory().getU64(0x801000);
+        await("counting again", () -> machine.memory().getU64(0x801000) > count);
+        assertEquals(Phase.RUNNING, machine.statusNow().phase());
     }
 }

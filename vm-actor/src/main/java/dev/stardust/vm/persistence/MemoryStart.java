@@ -1,6 +1,5 @@
 package dev.stardust.vm.persistence;
 
-import dev.stardust.vm.secureboot.BootVerifier;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.store.DurableFolder;
 import dev.stardust.cluster.protocol.Causes;
@@ -14,6 +13,7 @@ import dev.stardust.vm.persistence.save.Commit;
 import dev.stardust.vm.persistence.save.RejectedSaveException;
 import dev.stardust.vm.persistence.save.SaveFormat;
 import dev.stardust.vm.persistence.worker.MemoryOps;
+import dev.stardust.vm.secureboot.BootVerifier;
 import dev.stardust.vm.spec.PersistentMemory;
 import dev.stardust.vm.spec.StoredSave;
 import dev.stardust.vm.worker.RemoteMachine;

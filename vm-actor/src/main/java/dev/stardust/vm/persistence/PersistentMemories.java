@@ -1,6 +1,5 @@
 package dev.stardust.vm.persistence;
 
-import dev.stardust.vm.secureboot.BootVerifier;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.DurableFolder;
 import dev.stardust.chunk.store.NativeFile;
@@ -21,6 +20,7 @@ import dev.stardust.vm.persistence.save.RejectedSaveException;
 import dev.stardust.vm.persistence.save.SaveFormat;
 import dev.stardust.vm.persistence.save.SaveReader;
 import dev.stardust.vm.persistence.worker.MemoryOps;
+import dev.stardust.vm.secureboot.BootVerifier;
 import dev.stardust.vm.spec.PersistentMemory;
 import dev.stardust.vm.spec.StoredSave;
 import dev.stardust.vm.worker.RemoteMachine;

@@ -11,7 +11,6 @@ import java.util.stream.Stream;
  * IllegalArgumentException} for invalid ones.
  */
 public record RegionTable(List<Region> files, List<Region> ranges) {
-    public static final RegionTable EMPTY = new RegionTable(List.of(), List.of());
 
     /** The limit of the files, and of the ranges. */
     public static final int MAX_ENTRIES = 512;
@@ -21,6 +20,8 @@ public record RegionTable(List<Region> files, List<Region> ranges) {
 
     private static final Comparator<Region> ORDER =
             Comparator.comparing(Region::name).thenComparingLong(Region::uid).thenComparingLong(Region::address);
+
+    public static final RegionTable EMPTY = new RegionTable(List.of(), List.of());
 
     /** The table cannot take more entries. */
     public static final class FullException extends IllegalArgumentException {

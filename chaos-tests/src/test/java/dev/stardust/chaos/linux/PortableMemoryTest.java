@@ -1,0 +1,249 @@
+package dev.stardust.chaos.linux;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
+import dev.stardust.chaos.Operator;
+import dev.stardust.ops.demo.LocalCluster;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Persistent memory through the life of a Linux VM. */
+@Tag("linux-portable")
+@Timeout(900)
+@ExtendWith(PortableNodes.Pair.class)
+class PortableMemoryTest {
+    private static final String MEMORY = "--host node-1 --persistent-memory 16MiB,max=64MiB,saveEvery=1h";
+
+    private final Operator operator;
+    private final Random random = new Random(34);
+
+    PortableMemoryTest(PortableNodes pair) {
+        operator = new Operator(pair.nodes(), pair.first());
+    }
+
+    private String marker() {
+        return "m" + Long.toHexString(random.nextLong());
+    }
+
+    private void rebootRounds(MemoryVm vm, int rounds) throws Exception {
+        for (int round = 0; round < rounds; round++) {
+            String kept = marker();
+            String lost = marker();
+            String region = "r" + random.nextInt(6);
+            vm.shell("rm -f r" + random.nextInt(6) + "; head -c " + random.nextInt(256) * 4096 + " /dev/urandom >"
+                    + region);
+            vm.plant(kept, region);
+            vm.plant(lost, "/dev/shm/marker");
+            assertTrue(vm.memoryHolds(lost));
+            String sums = vm.sums();
+            switch (round % 4) {
+                case 0 -> vm.rebootBy("reboot");
+                case 1 -> vm.rebootBy("echo b >/proc/sysrq-trigger");
+                case 2 -> vm.cli("restart");
+                default -> {
+                    vm.cli("stop");
+                    vm.cli("start");
+                }
+            }
+            assertEquals(sums, vm.sums(), "round " + round);
+            assertEquals(round % 4 == 1 ? "unclean" : "clean", vm.state(), "round " + round);
+            assertTrue(vm.memoryHolds(kept));
+            assertFalse(vm.memoryHolds(lost));
+            assertEquals(
+                    "",
+                    MemoryVm.filesWith(kept, vm.file().getParent())
+                            + MemoryVm.filesWith(kept, vm.host().vmFolder(vm.name())));
+        }
+    }
+
+    @Test
+    void regionsSurviveRebootsMigrationCloningAndRollback(@TempDir Path dir) throws Exception {
+        MemoryVm vm = MemoryVm.run(operator, "warm", MEMORY);
+        assertEquals("empty", vm.state());
+        rebootRounds(vm, 2);
+        String secret = marker();
+        String plain = marker();
+        vm.plant(secret, "secret");
+        vm.plant(plain, "/dev/shm/marker");
+        String sums = vm.sums();
+        Path source = vm.file();
+
+        Path wire = dir.resolve("wire");
+        Process capture = capture(wire);
+        try {
+            operator.out("memory checkpoint warm good");
+            vm.cli("migrate --to node-2");
+            LocalCluster.await("the source has deleted its save", Operator.LIMIT_MS, () -> Files.notExists(source));
+            assertEquals(sums, vm.sums());
+        } finally {
+            capture.destroy();
+            capture.waitFor();
+        }
+        assertNotEquals("", MemoryVm.filesWith(plain, wire), "the capture shows ordinary memory");
+        assertEquals("", MemoryVm.filesWith(secret, wire));
+
+        operator.out("clone warm --name twin");
+        MemoryVm twin = new MemoryVm(operator, "twin");
+        vm.shell("echo later >secret; echo disk >/root/file");
+        assertEquals(sums, twin.sums());
+        assertEquals("", MemoryVm.filesWith(secret, operator.nodes().folder()));
+        twin.cli("rm --force");
+
+        operator.out("memory rollback warm good");
+        assertEquals(sums, vm.sums());
+        assertEquals("disk", vm.shell("cat /root/file"));
+        Path file = vm.file();
+        vm.cli("rm --force");
+        assertFalse(Files.exists(file.getParent()));
+    }
+
+    /** Captures the traffic on the ports of the two nodes. */
+    private Process capture(Path file) throws Exception {
+        int first = operator.at().portBase();
+        Process capture = new ProcessBuilder(
+                        "tcpdump",
+                        "-i",
+                        "lo",
+                        "-B",
+                        "262144",
+                        "-U",
+                        "-w",
+                        "-",
+                        "portrange " + first + "-" + (first + 19))
+                .redirectOutput(file.toFile())
+                .start();
+        String started = capture.errorReader(StandardCharsets.UTF_8).readLine();
+        assertTrue(started.contains("listening on"), started);
+        return capture;
+    }
+
+    @Test
+    @Tag("soak")
+    @Timeout(7200)
+    void aHundredReboots() throws Exception {
+        MemoryVm vm = MemoryVm.run(operator, "often", MEMORY);
+        rebootRounds(vm, 100);
+        vm.cli("rm --force");
+    }
+
+    @Test
+    @Tag("soak")
+    void aRedeployKeepsTheRegionsARestoreReplacesThemAndAResetClearsThem() throws Exception {
+        String file = "name: kept\nvms:\n- {name: member, image: busybox, command: [sleep, '100000'], hypervisor: "
+                + PortableNodes.HYPERVISOR + ", ";
+        operator.with("deploy", file + "memory: 160MiB, persistentMemory: 16MiB}")
+                .ok();
+        MemoryVm vm = new MemoryVm(operator, "member");
+        vm.shell("echo one >file");
+        String larger = file + "memory: 1100MiB, persistentMemory: {size: 16MiB, max: 300MiB}}";
+        operator.with("deploy", larger).ok();
+        assertEquals("one", vm.shell("stardust-memory mark big 290M >/dev/null && rm big && cat file"));
+        String snapshot = vm.cli("snapshot create");
+        vm.shell("echo two >file");
+        operator.out("gc");
+        operator.out("snapshot restore member " + snapshot);
+        assertEquals("one", vm.shell("cat file; echo three >file"));
+        operator.with("deploy --fresh-disk member", larger).ok();
+        assertEquals("three", vm.shell("cat file"));
+        vm.cli("reset");
+        assertEquals("empty ", vm.state() + " " + vm.sums());
+        vm.shell("echo four >file");
+        operator.with("deploy --fresh-disk member", larger).ok();
+        assertEquals("four", vm.shell("cat file"));
+        vm.cli("rm --force");
+    }
+
+    @Test
+    @Tag("soak")
+    void eachKindOfTamperingIsDetectedAndTheFileIsKept() throws Exception {
+        MemoryVm other = MemoryVm.run(operator, "neighbour", MEMORY);
+        byte[] foreign = Files.readAllBytes(other.file());
+        other.cli("rm --force");
+        MemoryVm vm = MemoryVm.run(operator, "victim", MEMORY);
+        for (String kind : List.of("older", "modified", "truncated", "another VM", "missing")) {
+            vm.shell("echo old >file; stardust-memory save");
+            byte[] older = Files.readAllBytes(vm.file());
+            vm.shell("echo new >file");
+            vm.cli("stop");
+            byte[] bytes = Files.readAllBytes(vm.file());
+            switch (kind) {
+                case "older" -> Files.write(vm.file(), older);
+                case "modified" -> {
+                    bytes[1000] ^= 1;
+                    Files.write(vm.file(), bytes);
+                }
+                case "truncated" -> Files.write(vm.file(), Arrays.copyOf(bytes, bytes.length - 1));
+                case "another VM" -> Files.write(vm.file(), foreign);
+                default -> Files.delete(vm.file());
+            }
+            if (kind.equals("older")) {
+                operator.out("clone victim --name laundered");
+                assertEquals("rejected", new MemoryVm(operator, "laundered").state());
+                operator.out("rm --force laundered");
+            }
+            vm.cli("start");
+            assertEquals("rejected ", vm.state() + " " + vm.sums(), kind);
+            assertTrue(operator.of("victim", "reason").contains(kind), operator.of("victim", "reason"));
+        }
+        assertEquals(4, operator.get("/vms/victim/memory/checkpoints").size());
+        operator.out("gc");
+        operator.out("memory rollback --accept-older victim rejected-1");
+        assertEquals("old", vm.shell("cat file"));
+        vm.cli("rm --force");
+    }
+
+    @Test
+    @Tag("soak")
+    void aPanicKeepsTheRegionsAndRegionsGrowIntoTheBalloon() throws Exception {
+        MemoryVm vm = MemoryVm.run(operator, "tight", "--balloon --persistent-memory 8MiB,max=64MiB,reserve=4MiB");
+        operator.type("memory mark tight cache 24MiB").refused(6);
+        operator.out("balloon tight 16MiB");
+        assertEquals(20 << 20, vm.status().path("reservedBytes").asLong());
+        operator.out("memory mark tight cache 24MiB");
+        operator.type("balloon tight 0").refused(6, "persistent regions use that memory");
+        vm.trigger("echo last >/run/persistent/words; echo c >/proc/sysrq-trigger");
+        vm.awaitState("failed");
+        assertTrue(vm.cli("memory regions").contains("cache"));
+        vm.cli("start");
+        assertEquals("unclean last", vm.state() + " " + vm.shell("cat words"));
+        assertTrue(vm.status().path("balloonBytes").asLong() >= 12 << 20);
+        operator.out("memory unmark tight cache");
+        operator.out("balloon tight 0");
+        vm.cli("rm --force");
+    }
+
+    @Test
+    @Tag("soak")
+    void aStopFailsIfTheLastSaveDoes() throws Exception {
+        MemoryVm vm = MemoryVm.run(operator, "unsaved", MEMORY);
+        vm.shell("echo saved >file; stardust-memory save");
+        // A file size limit makes the worker's writes fail like a full disk.
+        External.run(
+                10,
+                List.of(
+                        "prlimit",
+                        "--pid",
+                        Long.toString(vm.worker().pid()),
+                        "--fsize=" + (Files.size(vm.file()) + (8 << 20))));
+        vm.shell("echo lost >file; yes | head -c 12000000 >big");
+        Cli.Answer stop = operator.type("stop unsaved");
+        assertTrue(stop.code() != 0 && stop.err().contains("cannot save the persistent memory"), stop::toString);
+        vm.cli("start");
+        assertEquals("unclean saved", vm.state() + " " + vm.shell("cat file"));
+        vm.cli("rm --force");
+    }
+}
