@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.persistence.worker.MemoryOps;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.VmCommand.Apply;
@@ -241,8 +242,14 @@ final class VmActor extends AbstractBehavior<VmCommand> {
             pendingChange.refuse("was stopped or removed before the change could be applied");
             pendingChange = null;
         }
-        return apply(message.event(), message.reply());
+        if (message.event() instanceof VmEvent.StopRequested && lostLastSave()) {
+// The request completes a graceful shutdown, whose client has not seen the failure yet.
+VmReply failed = VmReply.failed(record.name(), ErrorCode.INTERNAL, record.reason());
+return apply(message.event(), stopped -> message.reply().accept(failed)); }
+return apply(message.event(), message.reply());
     }
+
+private boolean lostLastSave() { return state == VmState.FAILED && record.reason().startsWith(MemoryOps.SAVE_FAILED); }
 
     private Behavior<VmCommand> onRunAs(RunAs m) {
         boolean same = !m.freshDisks() && !m.anew() && SpecChange.isMade(record.spec(), m.spec());
@@ -408,7 +415,8 @@ final class VmActor extends AbstractBehavior<VmCommand> {
         if (pendingChange != null && state == VmState.RUNNING) {
             return stopForRestart();
         }
-        if (pendingChange != null && state.rests()) {
+        if (pendingChange != null && lostLastSave() && !pendingChange.replacesRegions()) { pendingChange.reply().accept(VmReply.failed(record.name(), ErrorCode.INTERNAL, record.reason())); pendingChange = null; }
+if (pendingChange != null && state.rests()) {
             RunAs then = pendingChange;
             pendingChange = null;
             return startAs(then);

@@ -34,11 +34,14 @@ sealed interface VmCommand {
         VmEvent stopEvent(ResolvedSpec now) {
             boolean keeps = !freshDisks
                     || now.extras().mounts()
-                    || (now.extras().persistentMemory() != null && spec.extras().regions() == null);
+                    || (now.extras().persistentMemory() != null && !replacesRegions());
             return keeps ? new VmEvent.EndRequested() : new VmEvent.StopRequested();
         }
 
-        /** Fails the request with a conflict. */
+        /** Returns whether this is a restore or a reset of a VM with persistent memory. */
+boolean replacesRegions() { return freshDisks && spec.extras().regions() != null; }
+
+/** Fails the request with a conflict. */
         void refuse(String why) {
             reply.accept(VmReply.failed(spec.name(), ErrorCode.CONFLICT, "VM " + spec.name() + " " + why));
         }

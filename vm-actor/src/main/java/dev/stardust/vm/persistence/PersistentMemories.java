@@ -141,7 +141,7 @@ public final class PersistentMemories implements AutoCloseable {
             return CompletableFuture.completedStage(Optional.empty());
         }
         return async(() -> recorder.ask(MemoryOps.FINISH).problem())
-                .exceptionally(failure -> "cannot save the persistent memory: " + Causes.text(failure))
+                .exceptionally(failure -> MemoryOps.SAVE_FAILED + Causes.text(failure))
                 .thenCompose(problem -> {
                     recorder.stop();
                     recorder.schedule();

@@ -31,7 +31,10 @@ public final class MemoryOps {
     /** Takes the {@link Value} of the last sequence number that the cluster has recorded, and replicated if necessary. */
     public static final String CONFIRM = "memory.confirm";
 
-    /** The event after each attempt to save, with the field {@code vm}. */
+    /** The start of the problem of a failed save. */
+public static final String SAVE_FAILED = "cannot save the persistent memory: ";
+
+/** The event after each attempt to save, with the field {@code vm}. */
     public static final String SAVED_EVENT = "memory.saved";
 
     /** The file in the VM's memory directory that {@link Source#COPY} and {@link Source#IMAGE} read. */

@@ -36,7 +36,8 @@ final class MemoryService {
     /** Limits the load that a guest's saves put on the disk and the cluster state. */
     private static final long REQUESTED_SAVE_GAP_NS = TimeUnit.MILLISECONDS.toNanos(100);
 
-    private static final long REPLICATION_TIMEOUT_NS = TimeUnit.MINUTES.toNanos(2);
+    private static final long EXIT_TIMEOUT_NS = TimeUnit.SECONDS.toNanos(10);
+private static final long REPLICATION_TIMEOUT_NS = TimeUnit.MINUTES.toNanos(2);
 
     private final HostedMachine vm;
     private final ExtensibleMachine machine;
@@ -185,7 +186,7 @@ final class MemoryService {
             saver.save(stopped);
             problem = "";
         } catch (IOException | RuntimeException e) {
-            problem = "cannot save the persistent memory: " + Causes.text(e);
+            problem = MemoryOps.SAVE_FAILED + Causes.text(e);
             LOG.warn("VM {}: {}", vm.name(), problem);
         }
         savedNs = System.nanoTime();
@@ -220,11 +221,7 @@ final class MemoryService {
         synchronized (saver) {
             if (!finished && !closed && saver.file() != null) {
                 finished = true;
-                machine.pause()
-                        .toCompletableFuture()
-                        .exceptionally(stoppedAlready -> null)
-                        .join();
-                MachineStatus status = machine.statusNow();
+                MachineStatus status = halt();
                 if (status.phase() != Phase.CREATED
                         && (status.phase() != Phase.FAILED || status.reason().equals(MachineStatus.PANIC))) {
                     attempt(true);
@@ -234,7 +231,14 @@ final class MemoryService {
         }
     }
 
-    MemoryOps.Report setBalloon(long bytes) throws IOException {
+    /** A QEMU that is exiting refuses the pause shortly before its machine leaves the running phase. */
+private MachineStatus halt() {
+machine.pause().toCompletableFuture().exceptionally(stopping -> null).join();
+long endNs = System.nanoTime() + EXIT_TIMEOUT_NS;
+while (machine.statusNow().phase() == Phase.RUNNING && System.nanoTime() - endNs < 0) { LockSupport.parkNanos(IDLE_POLL_NS); }
+return machine.statusNow(); }
+
+MemoryOps.Report setBalloon(long bytes) throws IOException {
         synchronized (saver) {
             requireOpen();
             if (bytes < regions.borrowedBytes()) {
