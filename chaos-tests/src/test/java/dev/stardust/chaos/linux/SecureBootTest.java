@@ -48,8 +48,9 @@ class SecureBootTest {
         String script =
                 """
                 cd "$1"
-                dpkg-deb -x "$2" tree
-                rm -r tree/lib/modules/*/kernel/net/netfilter tree/lib/modules/*/kernel/drivers/infiniband
+                mkdir tree
+                dpkg-deb --fsys-tarfile "$2" | tar -x -C tree --wildcards '*/vmlinuz-*' '*/modules.*' \\
+                  '*/virtio*.ko' '*failover.ko' '*/nvdimm/*.ko' '*/dax/*.ko'
                 cp tree/boot/vmlinuz-* unsigned
                 sbattach --remove unsigned
                 openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=ops -keyout db.key -out db.crt
@@ -92,7 +93,8 @@ class SecureBootTest {
                         "deploy",
                         "name: " + vm + "\nvms:\n  - {name: " + vm + ", image: busybox, memory: 192MiB, hypervisor: "
                                 + PortableNodes.HYPERVISOR
-                                + ", command: [sleep, '10000'], persistentMemory: 16MiB, secureBoot: true" + fields
+                                + ", command: [sleep, '10000'], persistentMemory: 16MiB"
+                                + (fields.contains("secureBoot") ? "" : ", secureBoot: true") + fields
                                 + "}\n")
                 .ok();
     }
@@ -199,6 +201,68 @@ class SecureBootTest {
         operator.out("secure-boot approve origin");
         operator.out("restart origin");
         assertRestored("origin");
+    }
+
+    @Test
+    @Tag("soak")
+    void turningSecureBootOffNeedsAnApproval() throws Exception {
+        startWithSecret("off");
+        deploy("off", ", secureBoot: false");
+        assertWithheld("off", "turned off");
+        operator.out("secure-boot approve off");
+        operator.out("restart off");
+        assertRestored("off");
+    }
+
+    @Test
+    @Tag("soak")
+    void resetDoesNotApproveACommandLineForOldCheckpoints() throws Exception {
+        startWithSecret("cleared");
+        deploy("cleared", ", args: nokaslr");
+        assertWithheld("cleared", "approve");
+        operator.out("reset cleared");
+        operator.await("/vms/cleared", "ready", "true");
+        operator.out("memory rollback cleared withheld-1");
+        assertWithheld("cleared", "approve");
+    }
+
+    @Test
+    @Tag("soak")
+    void snapshotDoesNotCarryTemporaryRegionsIntoAVerifiedBoot() throws Exception {
+        startWithSecret("mixed");
+        operator.out("kernel set mixed unsigned");
+        assertWithheld("mixed", "not signed");
+        shell("mixed", "sync");
+        operator.out("snapshot create mixed --name unverified");
+        operator.out("snapshot restore mixed unverified");
+        assertWithheld("mixed", "not signed");
+        operator.out("kernel set mixed own");
+        assertRestored("mixed");
+    }
+
+    @Test
+    @Tag("soak")
+    void alteredKernelInTheHostsCacheDoesNotBoot() throws Exception {
+        startWithSecret("cached");
+        External.run(
+                60,
+                List.of(
+                        "find",
+                        directory.toString(),
+                        "-path",
+                        "*/boot/kernel-*",
+                        "-exec",
+                        "env",
+                        "LC_ALL=C",
+                        "sed",
+                        "-i",
+                        "s/debian-kernel@/edited-kernel@/g",
+                        "{}",
+                        "+"));
+        operator.out("restart cached");
+        assertRestored("cached");
+        String version = shell("cached", "cat /proc/version");
+        assertTrue(version.contains("debian-kernel@"), version);
     }
 
     @Test

@@ -135,7 +135,9 @@ final class SecureBootRoutes {
             picture.placed(vm);
             // A restored VM of a deployment boots its current revision next.
             ResolvedSpec spec = picture.vms().get(vm).updated().spec();
-            if (!spec.hasSecureBoot()) {
+            // Turning Secure Boot off also needs an approval.
+            if (!spec.hasSecureBoot()
+                    && MemoryEntry.of(picture, spec).map(MemoryEntry::approved).isEmpty()) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
                         "cannot approve VM " + vm
