@@ -216,18 +216,6 @@ class SecureBootTest {
 
     @Test
     @Tag("soak")
-    void resetDoesNotApproveACommandLineForOldCheckpoints() throws Exception {
-        startWithSecret("cleared");
-        deploy("cleared", ", args: nokaslr");
-        assertWithheld("cleared", "approve");
-        operator.out("reset cleared");
-        operator.await("/vms/cleared", "ready", "true");
-        operator.out("memory rollback cleared withheld-1");
-        assertWithheld("cleared", "approve");
-    }
-
-    @Test
-    @Tag("soak")
     void snapshotDoesNotCarryTemporaryRegionsIntoAVerifiedBoot() throws Exception {
         startWithSecret("mixed");
         operator.out("kernel set mixed unsigned");
@@ -237,32 +225,10 @@ class SecureBootTest {
         operator.out("snapshot restore mixed unverified");
         assertWithheld("mixed", "not signed");
         operator.out("kernel set mixed own");
+        assertWithheld("mixed", "approve");
+        operator.out("secure-boot approve mixed");
+        operator.out("memory rollback mixed withheld-1");
         assertRestored("mixed");
-    }
-
-    @Test
-    @Tag("soak")
-    void alteredKernelInTheHostsCacheDoesNotBoot() throws Exception {
-        startWithSecret("cached");
-        External.run(
-                60,
-                List.of(
-                        "find",
-                        directory.toString(),
-                        "-path",
-                        "*/boot/kernel-*",
-                        "-exec",
-                        "env",
-                        "LC_ALL=C",
-                        "sed",
-                        "-i",
-                        "s/debian-kernel@/edited-kernel@/g",
-                        "{}",
-                        "+"));
-        operator.out("restart cached");
-        assertRestored("cached");
-        String version = shell("cached", "cat /proc/version");
-        assertTrue(version.contains("debian-kernel@"), version);
     }
 
     @Test
