@@ -1,6 +1,5 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.vm.persistence.worker.MemoryOps;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.VmCommand.Apply;
@@ -21,6 +20,7 @@ import dev.stardust.vm.actor.VmCommand.Uptime;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.guest.GuestStatus;
+import dev.stardust.vm.persistence.worker.MemoryOps;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.time.Duration;
 import java.util.Optional;
@@ -243,13 +243,16 @@ final class VmActor extends AbstractBehavior<VmCommand> {
             pendingChange = null;
         }
         if (message.event() instanceof VmEvent.StopRequested && lostLastSave()) {
-// The request completes a graceful shutdown, whose client has not seen the failure yet.
-VmReply failed = VmReply.failed(record.name(), ErrorCode.INTERNAL, record.reason());
-return apply(message.event(), stopped -> message.reply().accept(failed)); }
-return apply(message.event(), message.reply());
+            // The request completes a graceful shutdown, whose client has not seen the failure yet.
+            VmReply failed = VmReply.failed(record.name(), ErrorCode.INTERNAL, record.reason());
+            return apply(message.event(), stopped -> message.reply().accept(failed));
+        }
+        return apply(message.event(), message.reply());
     }
 
-private boolean lostLastSave() { return state == VmState.FAILED && record.reason().startsWith(MemoryOps.SAVE_FAILED); }
+    private boolean lostLastSave() {
+        return state == VmState.FAILED && record.reason().startsWith(MemoryOps.SAVE_FAILED);
+    }
 
     private Behavior<VmCommand> onRunAs(RunAs m) {
         boolean same = !m.freshDisks() && !m.anew() && SpecChange.isMade(record.spec(), m.spec());
@@ -415,8 +418,11 @@ private boolean lostLastSave() { return state == VmState.FAILED && record.reason
         if (pendingChange != null && state == VmState.RUNNING) {
             return stopForRestart();
         }
-        if (pendingChange != null && lostLastSave() && !pendingChange.replacesRegions()) { pendingChange.reply().accept(VmReply.failed(record.name(), ErrorCode.INTERNAL, record.reason())); pendingChange = null; }
-if (pendingChange != null && state.rests()) {
+        if (pendingChange != null && lostLastSave() && !pendingChange.replacesRegions()) {
+            pendingChange.reply().accept(VmReply.failed(record.name(), ErrorCode.INTERNAL, record.reason()));
+            pendingChange = null;
+        }
+        if (pendingChange != null && state.rests()) {
             RunAs then = pendingChange;
             pendingChange = null;
             return startAs(then);

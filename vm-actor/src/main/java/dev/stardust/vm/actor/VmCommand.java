@@ -39,9 +39,11 @@ sealed interface VmCommand {
         }
 
         /** Returns whether this is a restore or a reset of a VM with persistent memory. */
-boolean replacesRegions() { return freshDisks && spec.extras().regions() != null; }
+        boolean replacesRegions() {
+            return freshDisks && spec.extras().regions() != null;
+        }
 
-/** Fails the request with a conflict. */
+        /** Fails the request with a conflict. */
         void refuse(String why) {
             reply.accept(VmReply.failed(spec.name(), ErrorCode.CONFLICT, "VM " + spec.name() + " " + why));
         }

@@ -32,9 +32,9 @@ public final class MemoryOps {
     public static final String CONFIRM = "memory.confirm";
 
     /** The start of the problem of a failed save. */
-public static final String SAVE_FAILED = "cannot save the persistent memory: ";
+    public static final String SAVE_FAILED = "cannot save the persistent memory: ";
 
-/** The event after each attempt to save, with the field {@code vm}. */
+    /** The event after each attempt to save, with the field {@code vm}. */
     public static final String SAVED_EVENT = "memory.saved";
 
     /** The file in the VM's memory directory that {@link Source#COPY} and {@link Source#IMAGE} read. */

@@ -3,9 +3,11 @@ package dev.stardust.vm.persistence.worker;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.hypervisor.libc.Errno;
+import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.machine.ExtensibleMachine;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.vm.persistence.save.RejectedSaveException;
 import dev.stardust.vm.worker.EventSink;
@@ -36,8 +38,10 @@ final class MemoryService {
     /** Limits the load that a guest's saves put on the disk and the cluster state. */
     private static final long REQUESTED_SAVE_GAP_NS = TimeUnit.MILLISECONDS.toNanos(100);
 
+    private static final int MADV_POPULATE_READ = 22;
+
     private static final long EXIT_TIMEOUT_NS = TimeUnit.SECONDS.toNanos(10);
-private static final long REPLICATION_TIMEOUT_NS = TimeUnit.MINUTES.toNanos(2);
+    private static final long REPLICATION_TIMEOUT_NS = TimeUnit.MINUTES.toNanos(2);
 
     private final HostedMachine vm;
     private final ExtensibleMachine machine;
@@ -148,6 +152,7 @@ private static final long REPLICATION_TIMEOUT_NS = TimeUnit.MINUTES.toNanos(2);
         }
         if (!announced) {
             announce();
+            mapPages();
         }
         if (System.nanoTime() - savedNs
                 >= TimeUnit.SECONDS.toNanos(opened.settings().saveEveryS())) {
@@ -161,6 +166,17 @@ private static final long REPLICATION_TIMEOUT_NS = TimeUnit.MINUTES.toNanos(2);
         Optional<ControlArea.Request> request = regions.control().pending();
         request.ifPresent(this::handle);
         return request.isPresent();
+    }
+
+    /** The pages were loaded through the memory file, but only mapped pages count towards the VM's memory use. */
+    private void mapPages() {
+        DirtyBitmap pages = DirtyBitmap.forBytes(saver.block.sizeBytes());
+        saver.block.addTouched(pages);
+        // Kernels before 5.14 refuse this, and count a page once the guest uses it.
+        pages.forEachRun((first, count) -> Libc.C.madvise(
+                saver.block.address() + (first << DirtyBitmap.PAGE_SHIFT),
+                count << DirtyBitmap.PAGE_SHIFT,
+                MADV_POPULATE_READ));
     }
 
     private void handle(ControlArea.Request request) {
@@ -232,13 +248,16 @@ private static final long REPLICATION_TIMEOUT_NS = TimeUnit.MINUTES.toNanos(2);
     }
 
     /** A QEMU that is exiting refuses the pause shortly before its machine leaves the running phase. */
-private MachineStatus halt() {
-machine.pause().toCompletableFuture().exceptionally(stopping -> null).join();
-long endNs = System.nanoTime() + EXIT_TIMEOUT_NS;
-while (machine.statusNow().phase() == Phase.RUNNING && System.nanoTime() - endNs < 0) { LockSupport.parkNanos(IDLE_POLL_NS); }
-return machine.statusNow(); }
+    private MachineStatus halt() {
+        machine.pause().toCompletableFuture().exceptionally(stopping -> null).join();
+        long endNs = System.nanoTime() + EXIT_TIMEOUT_NS;
+        while (machine.statusNow().phase() == Phase.RUNNING && System.nanoTime() - endNs < 0) {
+            LockSupport.parkNanos(IDLE_POLL_NS);
+        }
+        return machine.statusNow();
+    }
 
-MemoryOps.Report setBalloon(long bytes) throws IOException {
+    MemoryOps.Report setBalloon(long bytes) throws IOException {
         synchronized (saver) {
             requireOpen();
             if (bytes < regions.borrowedBytes()) {
