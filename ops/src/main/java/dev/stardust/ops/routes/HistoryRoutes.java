@@ -85,7 +85,11 @@ final class HistoryRoutes {
                 name,
                 its.size(),
                 (int) wanted.stream().filter(vm -> vm.state().equals("running")).count(),
-                its.stream().mapToLong(Vm::memoryMib).sum(),
+                its.stream()
+                        .mapToLong(vm -> picture.find(Kind.VMS, vm.name())
+                                .map(entry -> Quota.countedMib(entry.spec()))
+                                .orElse(vm.memoryMib()))
+                        .sum(),
                 files.isEmpty() ? 0 : files.lastKey(),
                 size,
                 (int) wanted.stream()

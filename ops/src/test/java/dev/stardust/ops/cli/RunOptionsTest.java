@@ -15,6 +15,22 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class RunOptionsTest {
+    @ParameterizedTest
+    @ValueSource(strings = {"--secure-boot", "--persistent-memory=1g"})
+    void memoryOptionsAfterTheImageBelongToTheGuest(String option) {
+        String[] args = {"run", "--persistent-memory", "64MiB", "app", option};
+        assertEquals(
+                List.of("run", "--persistent-memory", "64MiB", "app", "--", option),
+                List.of(GuestCommandArguments.separated(Main.commandLine(args), args)));
+    }
+
+    @Test
+    void aBundleDefinesItsOwnPersistentMemory() {
+        CliRun run = CliRun.of("run", "--persistent-memory", "64MiB", "web.smolmachine");
+        assertEquals(CliException.USAGE, run.code());
+        assertTrue(run.err().contains("omit --persistent-memory"), run.err());
+    }
+
     @Test
     void aNetworkIsWrittenAsInADeploymentFile() {
         assertEquals(Map.of("type", "nat"), NetworkOption.parse("nat"));

@@ -16,12 +16,12 @@ import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.Quota;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VmRevision;
-import dev.stardust.vm.spec.PersistentMemory;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
@@ -171,12 +171,7 @@ public final class DeploymentPlan {
     }
 
     private static long memoryMib(List<VmEntry> vms) {
-        return vms.stream()
-                .mapToLong(vm -> {
-                    PersistentMemory persistent = vm.spec().extras().persistentMemory();
-                    return (long) vm.spec().memoryMib() + (persistent == null ? 0 : persistent.costMib());
-                })
-                .sum();
+        return vms.stream().mapToLong(vm -> Quota.countedMib(vm.spec())).sum();
     }
 
     /** Returns the plan's id. Plans of the same file that make the same changes to the same VMs have the same id. */

@@ -1,0 +1,123 @@
+package dev.stardust.scheduler.actor;
+
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Quota;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.PersistentMemory;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+final class PersistentMemoryPlanTest {
+    private RegistryState state = RegistryState.EMPTY;
+
+    private void write(List<Op> ops) {
+        state = state.apply(1, state.index() + 1, new Txn("t" + state.index(), List.of(), ops))
+                .state();
+    }
+
+    private void host(String name, int level, String system) {
+        HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
+        write(List.of(
+                Kind.HOSTS.put(
+                        name,
+                        new HostEntry(name, address, 4096, 2, null, false, 2, true, level, Map.of(), null, system)),
+                Kind.ALIVE.put(name, "boot")));
+    }
+
+    /** Returns a VM with 256 MiB of RAM. With a max of 0 it has no persistent memory. */
+    private static VmEntry vm(int maxMib) {
+        PersistentMemory memory =
+                maxMib == 0 ? null : new PersistentMemory(1, maxMib, maxMib - 1, false, 30, false, null);
+        Extras extras = new Extras(Map.of(), List.of(), List.of(), memory);
+        return new VmEntry(
+                new ResolvedSpec(
+                        "x",
+                        256,
+                        Cpus.ONE,
+                        Boot.TEST_GUEST,
+                        List.of(),
+                        List.of(),
+                        extras,
+                        null,
+                        null,
+                        null,
+                        false,
+                        null),
+                "d",
+                "",
+                null,
+                null);
+    }
+
+    private VmChange deploy(int maxMib) {
+        DeploymentPlan plan = DeploymentPlan.of(Picture.of(state), "d", List.of(vm(maxMib)), DeployOptions.CAREFUL);
+        write(plan.change(plan.rollout("r")).then());
+        return plan.changes().get(0);
+    }
+
+    private void assertRefused(int maxMib, String cause) {
+        String message =
+                assertThrows(ClusterException.class, () -> deploy(maxMib)).getMessage();
+        assertTrue(message.contains(cause), message);
+    }
+
+    @Test
+    void onlyARestoreLowersTheMax() {
+        host("a", HostEntry.LEVEL, null);
+        deploy(64);
+        assertRefused(63, "cannot shrink");
+        assertRefused(0, "cannot remove");
+        assertEquals(List.of("persistentMemory"), deploy(65).differences());
+        assertDoesNotThrow(() -> DeploymentPlan.of(Picture.of(state), "", List.of(vm(32)), DeployOptions.back("x")));
+    }
+
+    @Test
+    void anOlderHostBlocksTheDeployAndIsNoTarget() {
+        host("a", HostEntry.LEVEL, null);
+        host("old", HostEntry.VM_TRACKING_LEVEL, null);
+        assertRefused(64, "host old runs an older");
+        assertTrue(Picture.of(state).unfit(vm(64), "old").isPresent());
+        assertTrue(Picture.of(state).unfit(vm(0), "old").isEmpty());
+    }
+
+    @Test
+    void onlyLinuxHostsAreChosen() {
+        host("a", HostEntry.LEVEL, "macos");
+        assertRefused(64, "requires a Linux host");
+        host("b", HostEntry.LEVEL, null);
+        assertEquals("b", deploy(64).host());
+    }
+
+    @Test
+    void anExistingVmNeedsAnId() {
+        host("a", HostEntry.HANDOVER_LEVEL, null);
+        deploy(0);
+        host("a", HostEntry.LEVEL, null);
+        assertRefused(64, "without the id");
+    }
+
+    @Test
+    void theQuotaCountsSizeAndReserve() {
+        host("a", HostEntry.LEVEL, null);
+        write(List.of(Kind.QUOTAS.put("d", new Quota(0, 320))));
+        assertRefused(65, "321 MiB");
+        assertEquals(VmChange.Kind.NEW, deploy(64).kind());
+    }
+}
