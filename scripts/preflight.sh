@@ -184,6 +184,7 @@ missing_packages() { # purpose
   case "$1" in
     bench | test)
       command -v qemu-img >/dev/null || wanted+=(qemu-utils)
+      [ -x /usr/bin/memcached ] || wanted+=(memcached)
       ;;
   esac
   case "$1" in
@@ -220,6 +221,8 @@ preflight_tools() { # purpose
     echo "stardust: installing $packages" >&2
     # The tests start their own image registry; Debian's service would otherwise start and listen on all addresses.
     if [[ $packages == *docker-registry* && -d /run/systemd/system ]]; then systemctl mask docker-registry >&2 || true; fi
+    # memcached runs only in guests.
+    if [[ $packages == *memcached* && -d /run/systemd/system ]]; then systemctl mask memcached >&2 || true; fi
     # shellcheck disable=SC2086
     { apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $packages; } \
       >/tmp/stardust-apt.$$.log 2>&1 || {

@@ -41,6 +41,15 @@ final class Timings {
         return tookMs.containsKey(what) ? Long.toString(Math.round(medianMs(what))) : "";
     }
 
+    /** The smallest and the largest value, as a table cell. */
+    String spread(String what) {
+        var all = tookMs.get(what).stream()
+                .skip(1)
+                .mapToDouble(Double::doubleValue)
+                .summaryStatistics();
+        return Math.round(all.getMin()) + " to " + Math.round(all.getMax());
+    }
+
     static String ratio(double one, double other) {
         return String.format(Locale.ROOT, "%.2f", one / other);
     }

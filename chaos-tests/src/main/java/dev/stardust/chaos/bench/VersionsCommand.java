@@ -52,6 +52,13 @@ final class VersionsCommand implements Callable<Integer> {
         Report report = new Report(
                         "bench-versions", "Comparison with an older version", "./stardust bench versions", System.out)
                 .add(MachineDescription.text());
+        compare(from, rounds, report);
+        report.write(Report.home());
+        return 0;
+    }
+
+    /** Adds the comparison to a report. Builds the oldest supported version if {@code from} is null. */
+    static void compare(Path from, int rounds, Report report) throws IOException {
         try (Teardown teardown = new Teardown()) {
             Path folder = Files.createTempDirectory("stardust-versions-");
             teardown.add(() -> LocalCluster.deleteTree(folder));
@@ -65,16 +72,15 @@ final class VersionsCommand implements Callable<Integer> {
             report.add("Times are for whole commands, as medians of " + rounds + " rounds.")
                     .add(table(older.took, today.took));
         }
-        report.write(Report.home());
-        return 0;
     }
 
     private static ReportTable table(Timings older, Timings today) {
-        ReportTable table = new ReportTable("", "older, ms", "this, ms", "this / older");
+        ReportTable table = new ReportTable("", "older, ms", "its spread", "this, ms", "this / older");
         for (String what : today.names()) {
             table.row(
                     what,
                     older.cell(what),
+                    older.spread(what),
                     today.cell(what),
                     Timings.ratio(today.medianMs(what), older.medianMs(what)));
         }

@@ -10,7 +10,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** Uses {@code ldd} to find the shared libraries that host programs need. */
-final class SharedLibraries {
+public final class SharedLibraries {
     /** A line of ldd's output: a library name with its path, or only the dynamic loader's path. */
     private static final Pattern LINE = Pattern.compile("(?m)^\\t(?:(\\S+) => )?(/\\S+) \\(0x[0-9a-f]+\\)$");
 
@@ -24,7 +24,7 @@ final class SharedLibraries {
     private SharedLibraries() {}
 
     /** Returns the libraries by soname, except those under {@code own}. */
-    static Map<String, Path> of(List<Path> programs, Path own) {
+    public static Map<String, Path> of(List<Path> programs, Path own) {
         List<String> command = new ArrayList<>(List.of("ldd"));
         programs.forEach(p -> command.add(p.toString()));
         Map<String, Path> libraries = parse(External.run(LDD_TIMEOUT_S, command));
