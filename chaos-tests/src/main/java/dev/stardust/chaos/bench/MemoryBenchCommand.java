@@ -112,7 +112,8 @@ final class MemoryBenchCommand implements Callable<Integer> {
 
     private void measureMemcached(Report report) throws IOException {
         int items = mb * 1_000_000 / MemcachedClient.VALUE_BYTES;
-        int cacheMib = mb * 5 / 4 + 6; // Item headers and slab rounding add almost a fifth.
+        // Item headers and rounding add almost a fifth, and memcached preallocates 1 MiB for each of 39 size classes.
+        int cacheMib = mb * 6 / 5 + 42;
         MemcachedClient warm = new MemcachedClient(node.portBase() + 10, items);
         MemcachedClient cold = new MemcachedClient(node.portBase() + 11, items);
         deploy(MemoryExamples.deployment(warm.port(), cacheMib));

@@ -42,7 +42,7 @@ class PortableMemoryExamplesTest {
     @Test
     void memcachedAndTheCounterSurviveARebootFromInside(PortableNodes pair, @TempDir Path directory) throws Exception {
         MemcachedClient cache = new MemcachedClient(PortableNodes.freePort(), 2000);
-        Path file = Files.writeString(directory.resolve("cache.yaml"), MemoryExamples.deployment(cache.port(), 16));
+        Path file = Files.writeString(directory.resolve("cache.yaml"), MemoryExamples.deployment(cache.port(), 48));
         pair.cli().run("deploy", file.toString()).ok();
         pair.awaitReady("cache");
         cache.awaitServing();
@@ -63,7 +63,7 @@ class PortableMemoryExamplesTest {
         assertEquals(
                 "clean",
                 memory(pair, "show cache -o json").json().path("restored").asText());
-        assertEquals(32, pair.vm("cache").at("/persistentMemory/sizeMib").asInt());
+        assertEquals(64, pair.vm("cache").at("/persistentMemory/sizeMib").asInt());
 
         assertTrue(memory(pair, "mark cache index 1MiB --mode 640").ok().out().matches("(?s).*index +1.0 MiB +0640.*"));
         assertFalse(memory(pair, "unmark cache index").ok().out().contains("index"));
