@@ -28,7 +28,7 @@ static _Noreturn void become_service(int ready, bool supervised, bool restarted)
     dup2(ready, READY_FD);
     process_close_from(READY_FD + 1);
     setsid();
-    prctl(PR_SET_NAME, PERSISTENT_COMMAND);
+    prctl(PR_SET_NAME, "memory-service");
     /* At shutdown, systemd sends no SIGTERM to a process whose name starts with "@". */
     if (program_invocation_name[0] == '@') {
         program_invocation_name[0] = '/';

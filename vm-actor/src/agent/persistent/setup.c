@@ -15,7 +15,7 @@
 #include <sys/sendfile.h>
 #include <unistd.h>
 
-enum { DEVICE_POLLS = 2500, POLL_MS = 2, PATH_BYTES = 64, TEXT_BYTES = 320, OPEN_TREE = 428, CLONE_TREE = 1 };
+enum { DEVICE_POLLS = 300, POLL_MS = 10, PATH_BYTES = 64, TEXT_BYTES = 320, OPEN_TREE = 428, CLONE_TREE = 1 };
 
 /* File data bypasses the page cache. With these flags the metadata does too, so a panic loses no file. */
 enum { MOUNT_FLAGS = MS_NOSUID | MS_NODEV | MS_NOATIME | MS_SYNCHRONOUS | MS_DIRSYNC };
@@ -45,11 +45,15 @@ static const char *await_device(void) {
         return "the guest's kernel lacks the modules nd_e820 and nd_pmem. Import the kernel with its modules"
                " ('stardust kernel import'), or install them in the image";
     }
-    int fd;
-    for (int polls = 0; (fd = open(PERSISTENT_DEVICE, O_RDONLY | O_CLOEXEC)) < 0; polls++) {
+    /* This read waits for the driver. The loop is for a /dev that udev or mdev fills. */
+    char done;
+    int fd = open("/sys/bus/nd/devices/ndbus0/wait_probe", O_RDONLY | O_CLOEXEC);
+    int first_poll = read(fd, &done, 1) == 1 ? 0 : DEVICE_POLLS;
+    close(fd);
+    for (int polls = first_poll; (fd = open(PERSISTENT_DEVICE, O_RDONLY | O_CLOEXEC)) < 0; polls++) {
         if (polls == DEVICE_POLLS) {
-            return "the guest's kernel did not create " PERSISTENT_DEVICE ". It needs 16 MiB of RAM for each GiB of the maximum"
-                   " size: give the VM more memory, or lower the maximum";
+            return "the guest's kernel did not create " PERSISTENT_DEVICE ". Use a kernel with CONFIG_ZONE_DEVICE, and remove"
+                   " mem= and memmap= from its arguments";
         }
         poll(NULL, 0, POLL_MS);
     }

@@ -62,7 +62,7 @@ class GuestBootTest {
         root = work.resolve("root.ext4");
         GuestDisk.make(linux, work, root);
         own = work.resolve("own.cpio");
-        Initramfs.own(linux.modules().folder(), own);
+        Initramfs.own(linux.modules().folder(), false, own);
         threads = Executors.newCachedThreadPool();
         abandoned = threads.submit(GuestBootTest::abandon);
     }
@@ -105,9 +105,12 @@ class GuestBootTest {
                 "own",
                 own,
                 "stardust.root=UUID=" + GuestDisk.UUID
-                        + " stardust.ip=10.0.2.15/24,10.0.2.2,10.0.2.3 stardust.host=nova")) {
+                        + " stardust.ip=10.0.2.15/24,10.0.2.2,10.0.2.3 stardust.host=nova stardust.persistent")) {
             try (GuestAgent agent = guest.connect()) {
                 System.out.printf("GuestBootTest: ready %.1f s after QEMU was started%n", guest.ageS());
+                String refusal = assertThrows(AgentException.class, () -> await(agent.mountPersistentMemory()))
+                        .getMessage();
+                assertTrue(refusal.contains("lacks the modules nd_e820 and nd_pmem"), refusal);
                 assertEquals("nova\nexit 7", shell(agent, "hostname; exit 7"));
                 assertEquals(
                         "old\n",

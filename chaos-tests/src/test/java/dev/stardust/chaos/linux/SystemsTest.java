@@ -47,6 +47,9 @@ class SystemsTest {
     }
 
     private static void importImage(String name, String boot) throws Exception {
+        if (pair.images().contains("of-" + name)) {
+            return;
+        }
         String recipe = Sha256.of(Files.readString(MAKER)).substring(0, 8);
         Path file = Files.createDirectories(BuildCache.folder().resolve("systems-" + recipe))
                 .resolve(name);
@@ -103,6 +106,33 @@ class SystemsTest {
         pair.cli().runLong("restart", "--time", "1000", "system").ok(); // Fails unless it shuts down by itself.
         awaitAgent();
         assertEquals("early\nlate\n", pair.shell("system", "cat /root/said"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "busybox-init, test -e /tmp/up",
+        "sysvinit, runlevel | grep 2",
+        "systemd, systemctl is-active multi-user.target",
+        "arch-like, systemctl is-active multi-user.target"
+    })
+    void systemKeepsItsPersistentMemoryAndUnmountsIt(String name, String isUp, @TempDir Path folder) throws Exception {
+        importImage(name, "--boot");
+        String vm = SYSTEM.formatted(name, "").replace("disks: []", "persistentMemory: {size: 16MiB}");
+        pair.cli()
+                .run("deploy", Files.writeString(folder.resolve("vm.yaml"), vm).toString())
+                .ok();
+        awaitAgent();
+        pair.shell("system", "echo early >/run/persistent/said");
+        pair.cli()
+                .runLong("exec", "system", "sh", "-c", "until " + isUp + "; do sleep 5; done")
+                .ok();
+        pair.shell(
+                "system", "PATH=/usr/local/bin:/bin stardust-memory mark late 1M && echo late >>/run/persistent/said");
+        pair.cli().runLong("restart", "--time", "1000", "system").ok();
+        awaitAgent();
+        assertEquals(
+                "early\nlate\nclean (1028 of 16384 KiB in use)\n",
+                pair.shell("system", "cat /run/persistent/said; stardust-memory status"));
     }
 
     /** An emulated dracut may take longer than exec waits. */

@@ -22,19 +22,24 @@ public final class Initramfs {
      * @param out the archive, replaced if it exists
      */
     public static void own(Path modulesRoot, Path out) throws IOException {
+        own(modulesRoot, true, out);
+    }
+
+    /** Like {@link #own(Path, Path)}, but can omit the drivers of persistent memory, which take time to unpack. */
+    public static void own(Path modulesRoot, boolean persistentMemory, Path out) throws IOException {
         try (CpioWriter cpio = new CpioWriter(new BufferedOutputStream(Files.newOutputStream(out)))) {
             cpio.folder("dev");
             cpio.folder("proc");
             cpio.folder("sys");
             cpio.program("init", agent());
             if (modulesRoot != null) {
-                modules(KernelModules.read(modulesRoot), cpio);
+                modules(KernelModules.read(modulesRoot), persistentMemory, cpio);
             }
         }
     }
 
-    private static void modules(KernelModules kernel, CpioWriter cpio) throws IOException {
-        ModuleTable table = ModuleTable.of(kernel);
+    private static void modules(KernelModules kernel, boolean persistentMemory, CpioWriter cpio) throws IOException {
+        ModuleTable table = ModuleTable.of(kernel, persistentMemory);
         cpio.folder("modules");
         cpio.file("modules/table", (String.join("\n", table.lines()) + "\n").getBytes(StandardCharsets.UTF_8));
         for (Map.Entry<String, String> module : table.files().entrySet()) {

@@ -61,7 +61,7 @@ record ModuleTable(Map<String, String> files, List<String> lines) {
     private static final int MAX_PATTERN_CHARACTERS = 200;
 
     /** Builds the table from the wanted modules that this kernel has as loadable files. */
-    static ModuleTable of(KernelModules kernel) throws IOException {
+    static ModuleTable of(KernelModules kernel, boolean persistentMemory) throws IOException {
         Map<String, String> files = new LinkedHashMap<>();
         List<String> lines = new ArrayList<>();
         for (String name : DEVICES) {
@@ -82,7 +82,7 @@ record ModuleTable(Map<String, String> files, List<String> lines) {
             }
         }
         for (String name : PERSISTENT) {
-            if (kernel.has(name)) {
+            if (persistentMemory && kernel.has(name)) {
                 add(kernel, "persistent", name, files, lines);
             }
         }

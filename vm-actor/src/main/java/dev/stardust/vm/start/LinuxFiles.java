@@ -41,12 +41,12 @@ final class LinuxFiles {
     }
 
     /** Returns the initrd, with the guest agent added. */
-    Path initrd(ImageLinux linux) throws IOException {
-        return file(initrdName(linux), target -> {
+    Path initrd(ImageLinux linux, boolean persistentMemory) throws IOException {
+        return file(initrdName(linux) + (persistentMemory && linux.initrd() == null ? "-persistent" : ""), target -> {
             if (linux.initrd() != null) {
                 withAgent(linux, target);
             } else {
-                own(linux, target);
+                own(linux, persistentMemory, target);
             }
         });
     }
@@ -96,7 +96,7 @@ final class LinuxFiles {
         }
     }
 
-    private void own(ImageLinux linux, Path target) throws IOException {
+    private void own(ImageLinux linux, boolean persistentMemory, Path target) throws IOException {
         if (linux.modules() == null) {
             Initramfs.own(null, target);
             return;
@@ -105,7 +105,7 @@ final class LinuxFiles {
         try {
             Path tar = Files.createDirectories(work).resolve("tar");
             chunks.copy(ChunkId.ofHex(linux.modules().manifest()), tar);
-            Initramfs.own(unpack(tar, work), target);
+            Initramfs.own(unpack(tar, work), persistentMemory, target);
         } finally {
             FileTree.delete(work);
         }
