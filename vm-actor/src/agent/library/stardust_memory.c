@@ -423,6 +423,10 @@ static int each_mapping(void *address, size_t size, int (*action)(const struct m
     if (size == 0 || (start | size) % PAGE != 0 || start + size < start || has_this_frame) {
         return failure(EINVAL);
     }
+    /* Finds holes before malloc() can place the buffers for reading the mappings in one. */
+    if (msync(address, size, MS_ASYNC) < 0) {
+        return -1;
+    }
     int sum = 0;
     for (uint64_t at = start; at < start + size; at += mapping.size) {
         int result = find_mapping(at, start + size, &mapping) < 0 ? -1 : action(&mapping);

@@ -118,6 +118,12 @@ struct persistent_response {
     uint32_t length; /* of the payload that follows */
 };
 
+#ifndef __cplusplus
+_Static_assert(sizeof(struct persistent_region) == 192 && offsetof(struct persistent_region, name) == 36, "protocol changed");
+_Static_assert(sizeof(struct persistent_status) == 472 && offsetof(struct persistent_status, reason) == 20, "protocol changed");
+_Static_assert(sizeof(struct persistent_request) == 40 && ASK_UNUSED == 8, "protocol changed");
+#endif
+
 /* Sends a request that has no arguments and no result. */
 int persistent_ask(uint64_t operation);
 

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(120)
 final class AgentCallFormatTest {
     @Test
-    void setMacsHasItsGoldenBytes(@TempDir Path folder) throws Exception {
+    void callsHaveTheirGoldenBytes(@TempDir Path folder) throws Exception {
         Path socket = folder.resolve("agent.sock");
         try (FakeAgent fake = new FakeAgent(socket);
                 GuestAgent agent = GuestAgent.connect(
@@ -24,6 +24,8 @@ final class AgentCallFormatTest {
             agent.setMacs(List.of("02:00:00:00:00:99")).toCompletableFuture().get();
             assertEquals(
                     "1600" + "06000000" + "020000000099" + "1300" + "08000000" + "0f00000000000000", fake.lastCall());
+            agent.mountPersistentMemory().toCompletableFuture().get();
+            assertEquals("1300" + "08000000" + "1000000000000000", fake.lastCall());
         }
     }
 }
