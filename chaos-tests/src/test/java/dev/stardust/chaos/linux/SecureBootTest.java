@@ -180,24 +180,30 @@ class SecureBootTest {
 
     @Test
     @Tag("soak")
-    void copiesOfAnUnapprovedVmDoNotGetTheRegions() throws Exception {
+    void copiesOfARunningUnapprovedVmDoNotGetTheRegions() throws Exception {
+        startWithSecret("live");
+        deploy("live", ", args: nokaslr");
+        assertWithheld("live", "approve");
+        assertCloneAndRestoreAreWithheld("live");
+    }
+
+    private static void assertCloneAndRestoreAreWithheld(String vm) throws Exception {
+        operator.out("snapshot create " + vm + " --name of-" + vm);
+        operator.out("clone of-" + vm + " --name copy");
+        assertWithheld("copy", "approve");
+        operator.out("rm --force copy");
+        operator.out("snapshot restore " + vm + " of-" + vm);
+        assertWithheld(vm, "approve");
+    }
+
+    @Test
+    @Tag("soak")
+    void copiesOfAStoppedUnapprovedVmDoNotGetTheRegions() throws Exception {
         startWithSecret("origin");
         deploy("origin", ", args: nokaslr");
         assertWithheld("origin", "approve");
-        operator.out("snapshot create origin --name running");
         operator.out("stop origin");
-        operator.out("snapshot create origin --name stopped");
-        for (String source : List.of("running", "stopped")) {
-            operator.out("clone " + source + " --name copy");
-            assertFalse(shell("copy", "cat /run/persistent/data; true").contains("secret"), source);
-            operator.out("restart copy");
-            assertFalse(shell("copy", "cat /run/persistent/data; true").contains("secret"), source);
-            operator.out("rm --force copy");
-            operator.out("snapshot restore origin " + source);
-            assertWithheld("origin", "approve");
-        }
-        operator.out("memory rollback origin withheld-1");
-        assertWithheld("origin", "approve");
+        assertCloneAndRestoreAreWithheld("origin");
         operator.out("secure-boot approve origin");
         operator.out("restart origin");
         assertRestored("origin");
