@@ -122,7 +122,7 @@ class MemoryFaultTest {
         for (MemoryVm vm : List.of(local, safe)) {
             operator.awaitFailoverReady(vm.name());
             vm.shell("yes | head -c 999999 >big; stardust-memory save");
-            operator.out("image gc");
+            operator.out("prune");
             vm.shell("echo saved >file; stardust-memory save");
         }
         safe.shell("echo later >file");

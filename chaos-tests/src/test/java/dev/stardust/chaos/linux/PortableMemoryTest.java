@@ -154,7 +154,7 @@ class PortableMemoryTest {
         assertEquals("one", vm.shell("stardust-memory mark big 290M >/dev/null && rm big && cat file"));
         String snapshot = vm.cli("snapshot create");
         vm.shell("echo two >file");
-        operator.out("image gc");
+        operator.out("prune");
         operator.out("snapshot restore member " + snapshot);
         assertEquals("one", vm.shell("cat file; echo three >file"));
         operator.with("deploy --fresh-disk member", larger).ok();
@@ -200,7 +200,7 @@ class PortableMemoryTest {
             assertTrue(operator.of("victim", "reason").contains(kind), operator.of("victim", "reason"));
         }
         assertEquals(4, operator.get("/vms/victim/memory/checkpoints").size());
-        operator.out("image gc");
+        operator.out("prune");
         operator.out("memory rollback --accept-older victim rejected-1");
         assertEquals("old", vm.shell("cat file"));
         vm.cli("rm --force");
