@@ -222,6 +222,18 @@ class SecureBootTest {
 
     @Test
     @Tag("soak")
+    void resetDoesNotApproveACommandLineForOldCheckpoints() throws Exception {
+        startWithSecret("cleared");
+        deploy("cleared", ", args: nokaslr");
+        assertWithheld("cleared", "approve");
+        operator.out("reset cleared");
+        operator.await("/vms/cleared", "ready", "true");
+        operator.type("memory rollback cleared withheld-1").refused(REFUSED, "approve");
+        assertWithheld("cleared", "approve");
+    }
+
+    @Test
+    @Tag("soak")
     void snapshotDoesNotCarryTemporaryRegionsIntoAVerifiedBoot() throws Exception {
         startWithSecret("mixed");
         operator.out("kernel set mixed unsigned");
@@ -235,6 +247,31 @@ class SecureBootTest {
         operator.out("secure-boot approve mixed");
         operator.out("memory rollback mixed withheld-1");
         assertRestored("mixed");
+    }
+
+    @Test
+    @Tag("soak")
+    void alteredKernelInTheHostsCacheDoesNotBoot() throws Exception {
+        startWithSecret("cached");
+        External.run(
+                60,
+                List.of(
+                        "find",
+                        directory.toString(),
+                        "-path",
+                        "*/boot/kernel-*",
+                        "-exec",
+                        "env",
+                        "LC_ALL=C",
+                        "sed",
+                        "-i",
+                        "s/debian-kernel@/edited-kernel@/g",
+                        "{}",
+                        "+"));
+        operator.out("restart cached");
+        assertRestored("cached");
+        String version = shell("cached", "cat /proc/version");
+        assertTrue(version.contains("debian-kernel@"), version);
     }
 
     @Test

@@ -160,8 +160,14 @@ public final class PersistentMemories implements AutoCloseable {
     public void replace(ResolvedSpec vm) {
         StoredSave content = vm.extras().regions();
         if (content != null) {
+            // An approval is never dropped: the next start would approve itself, and could then get the old
+            // checkpoints.
             host.update(
-                    vm, known -> known == null ? null : known.withNext(content).withApproved(content.approved()));
+                    vm,
+                    known -> known == null
+                            ? null
+                            : known.withNext(content)
+                                    .withApproved(content.approved() == null ? known.approved() : content.approved()));
         }
     }
 

@@ -71,8 +71,8 @@ final class BootFiles {
 
     /** Boots the kernel of the VM's image. All VMs of the image share these files. */
     private synchronized Boot linux(ResolvedSpec spec, String address) throws IOException {
-        Path kernel = linuxFiles.kernel(spec.linux());
-        Path initrd = linuxFiles.initrd(spec.linux(), spec.extras().persistentMemory() != null);
+        Path kernel = linuxFiles.kernel(spec.linux(), spec.hasSecureBoot());
+        Path initrd = linuxFiles.initrd(spec.linux(), spec.extras().persistentMemory() != null, spec.hasSecureBoot());
         requireMemory(spec, Files.size(kernel), Files.size(initrd));
         return Boot.of(kernel.toString(), KernelCommandLine.of(spec, address))
                 .withFiles(kernel.toString(), initrd.toString());

@@ -13,6 +13,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.UUID;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
@@ -29,26 +31,34 @@ final class LinuxFiles {
     private final Path folder;
     private final RingTier chunks;
 
+    /** The attributes of the files that this process has built. Only these are known to match the chunk store. */
+    private final Map<Path, Map<String, Object>> built = new HashMap<>();
+
     LinuxFiles(Path folder, RingTier chunks) {
         this.folder = folder;
         this.chunks = chunks;
     }
 
-    Path kernel(ImageLinux linux) throws IOException {
+    /** Returns the kernel. With {@code verified}, a cached file that may have been changed is built again. */
+    Path kernel(ImageLinux linux, boolean verified) throws IOException {
         return file(
                 "kernel-" + linux.kernel().manifest(),
+                verified,
                 target -> chunks.copy(ChunkId.ofHex(linux.kernel().manifest()), target));
     }
 
     /** Returns the initrd, with the guest agent added. */
-    Path initrd(ImageLinux linux, boolean persistentMemory) throws IOException {
-        return file(initrdName(linux) + (persistentMemory && linux.initrd() == null ? "-persistent" : ""), target -> {
-            if (linux.initrd() != null) {
-                withAgent(linux, target);
-            } else {
-                own(linux, persistentMemory, target);
-            }
-        });
+    Path initrd(ImageLinux linux, boolean persistentMemory, boolean verified) throws IOException {
+        return file(
+                initrdName(linux) + (persistentMemory && linux.initrd() == null ? "-persistent" : ""),
+                verified,
+                target -> {
+                    if (linux.initrd() != null) {
+                        withAgent(linux, target);
+                    } else {
+                        own(linux, persistentMemory, target);
+                    }
+                });
     }
 
     /** Returns a file name that identifies the initrd's content. */
@@ -66,19 +76,26 @@ final class LinuxFiles {
         void make(Path target) throws IOException;
     }
 
-    private Path file(String name, Maker maker) throws IOException {
+    private Path file(String name, boolean verified, Maker maker) throws IOException {
         Path file = folder.resolve(name);
-        if (!Files.exists(file)) {
+        if (!Files.exists(file) || (verified && !attributes(file).equals(built.get(file)))) {
             Files.createDirectories(folder);
             Path unfinished = folder.resolve("new-" + UUID.randomUUID());
             try {
                 maker.make(unfinished);
                 Files.move(unfinished, file, StandardCopyOption.ATOMIC_MOVE);
+                if (verified) {
+                    built.put(file, attributes(file));
+                }
             } finally {
                 Files.deleteIfExists(unfinished);
             }
         }
         return file;
+    }
+
+    private static Map<String, Object> attributes(Path file) throws IOException {
+        return Files.readAttributes(file, "unix:ino,size,ctime");
     }
 
     private void withAgent(ImageLinux linux, Path target) throws IOException {
