@@ -33,6 +33,8 @@ final class LabInitramfs {
 
     /** The modules that a guest script can {@code load}, each with its dependencies. */
     private static final List<String> GUEST_MODULES = List.of(
+            "nd_e820",
+            "nd_pmem",
             "virtio_mmio",
             "virtio_blk",
             "virtio_net",

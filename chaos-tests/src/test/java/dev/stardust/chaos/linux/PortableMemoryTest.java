@@ -159,10 +159,18 @@ class PortableMemoryTest {
         assertEquals("one", vm.shell("cat file; echo three >file"));
         operator.with("deploy --fresh-disk member", larger).ok();
         assertEquals("three", vm.shell("cat file"));
+        String failing = larger.replace("300MiB}", "400MiB}, health: {port: 1, intervalS: 1, retries: 1}");
+        assertNotEquals(
+                0,
+                operator.with("deploy", failing + "\nupdate: {healthyS: 0, deadlineS: 30}")
+                        .code());
+        assertEquals(400, vm.status().path("settings").path("maxMib").asInt());
+        assertEquals("three", vm.shell("cat file"));
         vm.cli("reset");
         assertEquals("empty ", vm.state() + " " + vm.sums());
         vm.shell("echo four >file");
-        operator.with("deploy --fresh-disk member", larger).ok();
+        operator.with("deploy --fresh-disk member", larger.replace("300MiB", "400MiB"))
+                .ok();
         assertEquals("four", vm.shell("cat file"));
         vm.cli("rm --force");
     }
@@ -201,6 +209,10 @@ class PortableMemoryTest {
         }
         assertEquals(4, operator.get("/vms/victim/memory/checkpoints").size());
         operator.out("prune");
+        vm.shell("echo current >file");
+        operator.type("memory rollback victim rejected-2").refused(6, "modified");
+        operator.out("memory rollback victim rejected-5");
+        assertEquals("current", vm.shell("cat file"));
         operator.out("memory rollback --accept-older victim rejected-1");
         assertEquals("old", vm.shell("cat file"));
         vm.cli("rm --force");

@@ -180,6 +180,11 @@ public final class KvmMachine implements ExtensibleMachine {
         life.operate("add memory to", () -> hardware.addMemory(block));
     }
 
+    /** Adds an {@link EmptyPciBus}, without which Linux does not find persistent memory. */
+    public void addPciBus() {
+        whilePaused(hardware::addPciBus);
+    }
+
     @Override
     public List<MemoryBlock> addedMemory() {
         return memory().blocks().stream().skip(1).toList();

@@ -16,6 +16,7 @@ import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.hypervisor.memory.MemoryLayout;
 import dev.stardust.hypervisor.platform.Bus;
+import dev.stardust.hypervisor.platform.EmptyPciBus;
 import dev.stardust.hypervisor.platform.FirmwareConfig;
 import dev.stardust.hypervisor.platform.PanicPort;
 import dev.stardust.hypervisor.platform.PowerController;
@@ -57,6 +58,7 @@ final class MachineHardware implements AutoCloseable {
     private final PlatformState platform;
     private final GuestMemory memory;
     private final KvmVm vm;
+    private final Bus ports = new Bus("port bus");
     private final MachineCpus cpus;
     private final SerialPort serial;
     private final PowerController power;
@@ -92,7 +94,6 @@ final class MachineHardware implements AutoCloseable {
             bios.plugInto(vm);
         }
 
-        Bus ports = new Bus("port bus");
         Bus mmio = new Bus("memory bus");
         exits = new ExitDispatcher(ports, mmio, end);
         serial = new SerialPort(console(spec, log), vm.irqLine(SerialPort.COM1_GSI)::set);
@@ -109,7 +110,7 @@ final class MachineHardware implements AutoCloseable {
         platform = new PlatformState(
                 spec.memoryMib(), spec.vcpus(), devices.slots().size());
         if (spec.boot() != null) {
-            boot(spec, ports);
+            boot(spec);
         }
     }
 
@@ -178,7 +179,7 @@ final class MachineHardware implements AutoCloseable {
         }
     }
 
-    private void boot(MachineSpec spec, Bus ports) {
+    private void boot(MachineSpec spec) {
         AcpiPlatform acpi = new AcpiPlatform(spec.vcpus(), spec.vcpus(), devices.slots(), EVENT_GSI, bios != null);
         long rsdp = 0;
         if (bios == null) {
@@ -229,6 +230,11 @@ final class MachineHardware implements AutoCloseable {
 
     MemorySlots slots(MemoryBlock block) {
         return slots.get(memory.blocks().indexOf(block));
+    }
+
+    /** No vCPU may be running. */
+    void addPciBus() {
+        ports.add(EmptyPciBus.BASE, EmptyPciBus.PORTS, new EmptyPciBus());
     }
 
     void addMemory(MemoryBlock block) {

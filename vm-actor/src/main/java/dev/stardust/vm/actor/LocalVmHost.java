@@ -186,6 +186,10 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
 
     @Override
     public CompletionStage<Void> save(VmRecord record) {
+        if (record.state().rests()) {
+            // The start may have failed, or the guest may have exited while the node was down.
+            persistent.ifPresent(service -> service.finish(record.name()));
+        }
         return blocking.run(() -> {
             Files.createDirectories(folder(record.name()));
             records.save(record);

@@ -2,6 +2,7 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.actor.VmCommand.Apply;
 import dev.stardust.vm.actor.VmCommand.Booted;
 import dev.stardust.vm.actor.VmCommand.Deleted;
@@ -312,7 +313,8 @@ final class VmActor extends AbstractBehavior<VmCommand> {
     private Behavior<VmCommand> ended(String reason) {
         CompletionStage<Optional<String>> problem = host.panic(record.name())
                 .exceptionally(failure -> Optional.empty())
-                .thenCombine(saveMemory(), (panic, unsaved) -> panic.map(text -> "kernel panic in the guest: " + text)
+                .thenCombine(saveMemory(), (panic, unsaved) -> panic.map(text -> "kernel panic in the guest: " + text
+                                + unsaved.map("; "::concat).orElse(""))
                         .or(() -> unsaved));
         return applyLater(problem, new VmEvent.GuestEnded(reason));
     }
@@ -321,7 +323,10 @@ final class VmActor extends AbstractBehavior<VmCommand> {
         VmEvent event = new VmEvent.MachineFailed(reason);
         return record.spec().extras().persistentMemory() == null
                 ? apply(event, reply -> {})
-                : applyLater(saveMemory().thenApply(unsaved -> Optional.empty()), event);
+                : applyLater(
+                        saveMemory().thenApply(unsaved -> unsaved.filter(text -> reason.equals(MachineStatus.PANIC))
+                                .map(text -> reason + "; " + text)),
+                        event);
     }
 
     /** Makes the last save of the VM's persistent memory, if it has any. Returns the error if that fails. */

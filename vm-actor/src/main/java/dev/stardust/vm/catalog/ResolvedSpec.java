@@ -566,6 +566,10 @@ public record ResolvedSpec(
         SaveRestrictions.requireMovable(this);
     }
 
+    ResolvedSpec withExtras(Extras other) {
+        return with(networks, other, hypervisor);
+    }
+
     /** Returns a copy with these host directories. */
     public ResolvedSpec withFolders(List<FolderMount> folders) {
         return with(networks, extras.withFolders(folders), hypervisor);

@@ -2,6 +2,7 @@ package dev.stardust.vm.catalog;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.PersistentMemory;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -126,6 +127,15 @@ public final class SpecChange {
         return disks.equals(earlier.disks())
                 ? earlier
                 : earlier.booting().withSystem(disks, earlier.linux(), earlier.workload());
+    }
+
+    /** Returns {@code earlier} with a {@code max} of persistent memory that can hold the saves of {@code now}. */
+    static ResolvedSpec keepingMemorySize(ResolvedSpec earlier, ResolvedSpec now) {
+        PersistentMemory had = earlier.extras().persistentMemory();
+        PersistentMemory has = now.extras().persistentMemory();
+        return had == null || has == null || has.maxMib() <= had.maxMib()
+                ? earlier
+                : earlier.booting().withExtras(earlier.extras().withPersistentMemory(had.withMax(has.maxMib())));
     }
 
     /** Returns the fields in which a restored VM differs from {@code wanted}. Saved state and a host's choices do not count. */

@@ -211,12 +211,13 @@ public record VmEntry(
         return running(revision == null ? VmRevision.of(number) : revision.numbered(number));
     }
 
-    /** Returns this earlier entry with the disks that the VM has {@code now}: a rollback cannot shrink a disk that has grown. */
+    /** Returns this earlier entry with the disks that the VM has {@code now}: a rollback cannot shrink a disk or persistent memory. */
     public VmEntry onDisksOf(VmEntry now) {
-        ResolvedSpec own = SpecChange.onSameImages(spec, now.spec);
+        ResolvedSpec own = SpecChange.keepingMemorySize(SpecChange.onSameImages(spec, now.spec), now.spec);
         return first == null
                 ? with(own)
-                : with(SpecChange.onSameImages(first, now.asMade().spec)).restoredAs(own);
+                : with(SpecChange.keepingMemorySize(SpecChange.onSameImages(first, now.asMade().spec), now.spec))
+                        .restoredAs(own);
     }
 
     /** Returns this entry after its host could not resize a disk. The VM is out of date until the next deploy. */

@@ -40,7 +40,7 @@ public record MemoryHost(String id, Path data, Catalog catalog, ChunkNode chunks
     private static final Duration WORKER_TIMEOUT = Duration.ofHours(2);
 
     /** The {@link StoredSave#approved} of regions that an unverified kernel wrote. It matches no boot configuration. */
-    private static final String UNVERIFIED = "unverified";
+    static final String UNVERIFIED = "unverified";
 
     Path directory(ResolvedSpec vm) {
         return DataLayout.memories(data).resolve(vm.name());

@@ -41,6 +41,9 @@ final class MemoryStart {
     /** The upper half of a sequence number counts the starts, and the lower half the saves since. */
     static final int RUN_SHIFT = 32;
 
+    private static final BootState OUTDATED = new BootState(
+            BootState.Kind.UNCLEAN,
+            "the regions are as old as the VM's disks, because the newer saves stayed on its previous host");
     private static final long MAJORITY_TIMEOUT_S = 3;
     private static final String WITHHELD_PREFIX = BootState.Kind.WITHHELD.label() + "-";
 
@@ -50,6 +53,9 @@ final class MemoryStart {
     private final byte[] key;
     private final long minimum;
     private MemoryEntry entry;
+
+    /** A save file for which the cluster state had no key, or null. */
+    private Path keyless;
 
     /** {@code lastSeen} is the newest save that this node knows of, which the cluster may not have recorded. */
     MemoryStart(MemoryHost host, ResolvedSpec vm, long lastSeen) throws IOException {
@@ -74,6 +80,11 @@ final class MemoryStart {
                         null,
                         settings.content() == null ? null : settings.content().approved(),
                         Map.of());
+                if (Files.exists(host.file(vm))) {
+                    // The cluster state was recovered from a backup that is older than the VM.
+                    keyless = Files.move(
+                            host.file(vm), host.directory(vm).resolve("keyless-" + System.currentTimeMillis()));
+                }
                 update(known -> known == null ? first : known);
             }
             key = host.key(entry);
@@ -100,12 +111,17 @@ final class MemoryStart {
     }
 
     /** Returns why this boot must not receive the regions. The first boot with Secure Boot approves its configuration. */
-    Optional<String> verify(BootVerifier verifier) throws IOException {
+    Optional<String> verify(BootVerifier verifier) {
         String configuration = BootVerifier.configuration(vm);
         if (entry.approved() == null && configuration != null) {
             update(known -> known.withApproved(configuration));
         }
-        Optional<String> untrusted = settings.secureBoot() ? verifier.check(vm) : Optional.empty();
+        Optional<String> untrusted;
+        try {
+            untrusted = settings.secureBoot() ? verifier.check(vm) : Optional.empty();
+        } catch (IOException e) {
+            throw new StartDeferredException("the files that Secure Boot verifies", e);
+        }
         if (untrusted.isPresent() || Objects.equals(entry.approved(), configuration)) {
             return untrusted;
         }
@@ -113,6 +129,12 @@ final class MemoryStart {
                         ? "the initrd or the kernel command line is not the approved one"
                         : "Secure Boot was turned off")
                 + ". If that is intended, run 'stardust secure-boot approve " + vm.name() + "' and restart the VM");
+    }
+
+    /** Replaces the regions. An approval is never dropped, because the next start would then approve itself. */
+    void replace(StoredSave content) {
+        update(known -> known.withNext(content)
+                .withApproved(content.approved() == null ? known.approved() : content.approved()));
     }
 
     /** Prepares the target machine of a migration. */
@@ -125,6 +147,9 @@ final class MemoryStart {
         if (settings.content() == null || !settings.content().exists()) {
             throw new RejectedSaveException("the snapshot has no persistent memory");
         }
+        if (MemoryHost.UNVERIFIED.equals(settings.content().approved())) {
+            throw new RejectedSaveException("the snapshot was taken after a boot that Secure Boot had not verified");
+        }
         return run(machine, new SaveSource.Stored(settings.content()));
     }
 
@@ -133,6 +158,10 @@ final class MemoryStart {
         SaveSource source = SaveSource.of(entry, settings.content(), host.id(), Files.exists(host.file(vm)));
         if (withheld.isPresent()) {
             return runWithout(machine, source, new BootState(BootState.Kind.WITHHELD, withheld.get()));
+        }
+        if (keyless != null) {
+            source = new SaveSource.Empty(new BootState(
+                    BootState.Kind.REJECTED, "the cluster state has no key for the save, which is kept as " + keyless));
         }
         if (source instanceof SaveSource.Empty empty && empty.state().kind() == BootState.Kind.REJECTED) {
             return runWithout(machine, source, empty.state());
@@ -151,14 +180,14 @@ final class MemoryStart {
                     : source instanceof SaveSource.Local
                             ? host.storeAnyway(vm, entry, minimum, host.chunks().tier())
                             : StoredSave.EMPTY;
-            StoredSave replica = entry.next() == null ? entry.replica() : null;
+            StoredSave fallback = entry.next() == null ? entry.replica() : replacedSave();
             update(known -> {
                 MemoryEntry with = keeping(
                         keeping(known, save, why),
-                        replica,
+                        fallback,
                         new BootState(
                                 why.kind(),
-                                "the last replica of a save that was "
+                                "the regions before a save that was "
                                         + why.kind().label()));
                 return why.kind() == BootState.Kind.WITHHELD ? with.withNext(save) : with;
             });
@@ -167,6 +196,15 @@ final class MemoryStart {
                     .orElse("");
         });
         return run(machine, new SaveSource.Empty(new BootState(why.kind(), why.reason() + kept)));
+    }
+
+    /** Returns the regions that a rollback or a restore was to replace, or null. They must outlast its failure. */
+    private StoredSave replacedSave() throws IOException {
+        if (!entry.next().exists() || !Files.exists(host.file(vm))) {
+            return null;
+        }
+        StoredSave own = host.storeAnyway(vm, entry, minimum, host.chunks().tier());
+        return MemoryHost.UNVERIFIED.equals(own.approved()) ? null : own;
     }
 
     private static Optional<String> checkpointOf(MemoryEntry entry, StoredSave save) {
@@ -227,7 +265,7 @@ final class MemoryStart {
                         MemoryOps.Source.COPY,
                         host.keys().unwrap(save.key(), save.manifest()),
                         save.sequence(),
-                        null);
+                        stored.outdated() ? OUTDATED : null);
             }
             if (source instanceof SaveSource.Empty empty) {
                 PersistentDevice.of(vm.memoryMib(), settings).format(input);

@@ -52,6 +52,9 @@ public final class PersistentMemories implements AutoCloseable {
     private final BootVerifier verifier;
     private final Map<String, SaveRecorder> recorders = new ConcurrentHashMap<>();
 
+    /** The regions of a restore or a reset, until the start, which may have to wait, has recorded them. */
+    private final Map<String, StoredSave> replacements = new ConcurrentHashMap<>();
+
     /** Not the node's bounded pool: these threads wait for workers and for the cluster. */
     private final ExecutorService threads = Executors.newCachedThreadPool(Daemons.named("persistent-memory"));
 
@@ -79,6 +82,8 @@ public final class PersistentMemories implements AutoCloseable {
     public CompletionStage<Function<RemoteMachine, CompletionStage<?>>> prepare(ResolvedSpec vm, StartSource source) {
         return async(() -> {
             MemoryStart start = new MemoryStart(host, vm, lastSeen(vm));
+            Optional.ofNullable(replacements.get(vm.name())).ifPresent(start::replace);
+            replacements.remove(vm.name());
             DurableFolder.create(host.directory(vm));
             boolean migrates = source instanceof StartSource.IncomingMigration;
             Optional<String> withheld = migrates ? Optional.empty() : start.verify(verifier);
@@ -160,19 +165,13 @@ public final class PersistentMemories implements AutoCloseable {
     public void replace(ResolvedSpec vm) {
         StoredSave content = vm.extras().regions();
         if (content != null) {
-            // An approval is never dropped: the next start would approve itself, and could then get the old
-            // checkpoints.
-            host.update(
-                    vm,
-                    known -> known == null
-                            ? null
-                            : known.withNext(content)
-                                    .withApproved(content.approved() == null ? known.approved() : content.approved()));
+            replacements.put(vm.name(), content);
         }
     }
 
     /** Stops recording the saves of a VM that leaves this host. */
     public void forget(String vm) {
+        replacements.remove(vm);
         Optional.ofNullable(recorders.remove(vm)).ifPresent(SaveRecorder::close);
     }
 
@@ -234,6 +233,7 @@ public final class PersistentMemories implements AutoCloseable {
     public CompletionStage<StoredSave> checkpoint(ResolvedSpec vm) {
         return async(() -> {
             if (running(vm.name()).isEmpty()) {
+                lastSave(vm); // Fails if a rollback would reject the file.
                 return storeStopped(vm, host.chunks().tier());
             }
             Commit saved = saveNow(vm);

@@ -9,7 +9,12 @@ sealed interface SaveSource {
     /** The save file on that host. */
     record Local() implements SaveSource {}
 
-    record Stored(StoredSave save) implements SaveSource {}
+    /** A save in the chunk store. It is {@code outdated} if newer saves stayed on a failed host. */
+    record Stored(StoredSave save, boolean outdated) implements SaveSource {
+        Stored(StoredSave save) {
+            this(save, false);
+        }
+    }
 
     record Empty(BootState state) implements SaveSource {}
 
@@ -26,8 +31,11 @@ sealed interface SaveSource {
             return new Empty(new BootState(BootState.Kind.REJECTED, "the save file is missing"));
         }
         // The VM has failed over, or was moved while it was stopped.
-        if (ofSpec != null && ofSpec.exists() && (entry.replica() == null || ofSpec.sequence() >= entry.sequence())) {
-            return new Stored(ofSpec);
+        if (ofSpec != null
+                && ofSpec.exists()
+                && !MemoryHost.UNVERIFIED.equals(ofSpec.approved())
+                && (entry.replica() == null || ofSpec.sequence() >= entry.sequence())) {
+            return new Stored(ofSpec, ofSpec.sequence() < entry.sequence());
         }
         return entry.replica() != null
                 ? new Stored(entry.replica())

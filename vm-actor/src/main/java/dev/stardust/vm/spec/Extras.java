@@ -108,8 +108,11 @@ public record Extras(
 
     /** Returns a copy whose persistent memory, if it has any, starts with that content. */
     public Extras withRegions(StoredSave content) {
-        return persistentMemory == null
-                ? this
-                : new Extras(devices, volumes, folders, persistentMemory.withContent(content));
+        return persistentMemory == null ? this : withPersistentMemory(persistentMemory.withContent(content));
+    }
+
+    /** Returns a copy with other persistent memory. */
+    public Extras withPersistentMemory(PersistentMemory other) {
+        return new Extras(devices, volumes, folders, other);
     }
 }

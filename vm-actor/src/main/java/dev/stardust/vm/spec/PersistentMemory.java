@@ -45,4 +45,9 @@ public record PersistentMemory(
     public PersistentMemory withContent(StoredSave other) {
         return new PersistentMemory(sizeMib, maxMib, reserveMib, replicated, saveEveryS, secureBoot, other);
     }
+
+    /** Returns a copy with a larger limit. */
+    public PersistentMemory withMax(int largerMib) {
+        return new PersistentMemory(sizeMib, largerMib, reserveMib, replicated, saveEveryS, secureBoot, content);
+    }
 }

@@ -53,6 +53,7 @@ final class KvmMachineFactory implements MachineFactory {
         Resources opened = new Resources();
         opened.add(() -> machine.destroy().toCompletableFuture().join());
         try {
+            machine.addPciBus();
             machine.addMemory(opened.add(block.create()));
         } catch (RuntimeException e) {
             opened.closeAfter(e);

@@ -40,6 +40,9 @@ class SaveSourceTest {
 
     @Test
     void anotherHostUsesTheNewestCopy() {
+        assertEquals(new SaveSource.Stored(save(3), true), SaveSource.of(ON_A, save(3), "b", false));
+        StoredSave unverified = new StoredSave("manifest", "key", 11, MemoryHost.UNVERIFIED);
+        assertEquals(BootState.Kind.LOST, state(SaveSource.of(ON_A, unverified, "b", false)));
         MemoryEntry replicated = ON_A.withReplica(save(9));
         assertEquals(new SaveSource.Stored(save(9)), SaveSource.of(replicated, save(3), "b", false));
         assertEquals(new SaveSource.Stored(save(10)), SaveSource.of(replicated, save(10), "b", false));

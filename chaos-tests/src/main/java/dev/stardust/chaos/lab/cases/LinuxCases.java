@@ -20,6 +20,7 @@ public final class LinuxCases {
             new RootCase(),
             new AgentCase(),
             new SaveRestoreCase(),
+            new PersistentMemoryCase(),
             new NetworksCase(),
             new IsoFastCase("iso-fast", CdLoader.ISOLINUX, List.of("one", "two")),
             new IsoFastCase("iso-fast-grub", CdLoader.GRUB, List.of("two")),

@@ -10,6 +10,7 @@ import dev.stardust.vm.persistence.save.SaveReader;
 import dev.stardust.vm.persistence.save.SaveWriter;
 import dev.stardust.vm.persistence.save.SavedPages;
 import java.io.IOException;
+import java.util.Optional;
 
 /** Fills a VM's persistent memory before the guest's first instruction. */
 final class MemoryLoader {
@@ -38,6 +39,7 @@ final class MemoryLoader {
                         read(input, request.copyKey(), request, pages, block).commit();
                 if (boots) {
                     saver.regions.boot(commit);
+                    Optional.ofNullable(request.state()).ifPresent(saver.regions::boot);
                 } else {
                     saver.regions.resume(commit);
                 }
@@ -76,7 +78,9 @@ final class MemoryLoader {
         try (SaveReader reader = new SaveReader(file, key)) {
             SaveReader.Save save = reader.last(request.minimum(), request.source() == MemoryOps.Source.COPY);
             if (save.commit().deviceBytes() > block.sizeBytes()) {
-                throw new RejectedSaveException("the save needs a larger 'max' than the VM has now");
+                throw new RejectedSaveException(
+                        "the save is larger than the VM's persistent memory: deploy the VM with a 'max' of "
+                                + (save.commit().deviceBytes() >> 20) + "MiB, and run 'stardust memory rollback'");
             }
             reader.load(save, into);
             return save;

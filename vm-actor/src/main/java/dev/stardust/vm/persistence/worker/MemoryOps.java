@@ -61,7 +61,7 @@ public final class MemoryOps {
      * @param copyKey the key of the file for {@link Source#COPY}
      * @param minimum the oldest acceptable sequence number
      * @param first the sequence number of the next save
-     * @param state what the guest is told for {@link Source#IMAGE}
+     * @param state what the guest is told; null to take that from the save
      */
     public record Open(
             PersistentMemory settings,

@@ -42,7 +42,10 @@ final class MemorySaver {
     private SaveFile file;
     private Commit last = Commit.NONE;
     private long nextSequence;
-    private boolean pinned;
+    private int pins;
+
+    /** Runs before the guest is paused for a save. */
+    Runnable beforePause = () -> {};
 
     /** {@code writtenOutside} means that another process, which no dirty log covers, can write to the block. */
     MemorySaver(
@@ -74,9 +77,13 @@ final class MemorySaver {
         return file;
     }
 
-    /** Sets whether the file must not be replaced, because the node is about to open it. */
-    void pin(boolean on) {
-        pinned = on;
+    /** Postpones rewrites until {@link #unpin}: a snapshot needs the file, and a paused guest must not wait for one. */
+    void pin() {
+        pins++;
+    }
+
+    void unpin() {
+        pins--;
     }
 
     void follow(DirtyBitmap pages) {
@@ -115,7 +122,7 @@ final class MemorySaver {
             rewrite(stopped);
             return;
         }
-        if (!pinned && file.exceeds(stopped ? GROWTH_AT_SHUTDOWN : GROWTH)) {
+        if (pins == 0 && file.exceeds(stopped ? GROWTH_AT_SHUTDOWN : GROWTH)) {
             try {
                 rewrite(stopped);
                 return;
@@ -148,6 +155,7 @@ final class MemorySaver {
             if (target.isInstalled() && target.uncommittedBytes() == 0 && state().equals(last)) {
                 return;
             }
+            beforePause.run();
         }
         IOException[] failure = {null};
         machine.whilePaused(() -> {

@@ -9,6 +9,7 @@ import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.MemoryBlock;
+import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.vm.persistence.save.RejectedSaveException;
 import dev.stardust.vm.worker.EventSink;
 import dev.stardust.vm.worker.HostedMachine;
@@ -81,6 +82,20 @@ final class MemoryService {
                 opened.key(),
                 !vm.spec().devices().folders().isEmpty());
         transfer = new SaveTransfer(this, saver, opened.minimum());
+        if (vm.spec().qemu() != null) {
+            saver.beforePause = this::flushDisks;
+        }
+    }
+
+    /** QEMU syncs its disks when it pauses. Flushing first keeps the pause short. */
+    private void flushDisks() {
+        for (BlockBackend disk : vm.disks()) {
+            try {
+                disk.flush();
+            } catch (IOException e) {
+                LOG.debug("cannot flush a disk of VM {} before a save: {}", vm.name(), e.getMessage());
+            }
+        }
     }
 
     static MemoryOps.Report open(HostedMachine vm, EventSink events, MemoryOps.Open request) throws IOException {

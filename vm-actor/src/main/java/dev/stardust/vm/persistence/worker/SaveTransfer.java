@@ -41,6 +41,9 @@ final class SaveTransfer implements MemoryTransfer {
     /** A snapshot is a prefix of the VM's own file, so it shares its chunks with earlier snapshots. */
     @Override
     public Copy export(Path directory) {
+        synchronized (saver) {
+            saver.pin();
+        }
         return new Copy() {
             @Override
             public void round() throws IOException {
@@ -48,7 +51,7 @@ final class SaveTransfer implements MemoryTransfer {
                     if (saver.file().isBroken()) {
                         saver.save(false);
                     }
-                    saver.pin(true);
+
                     saver.preCopy(saver.file());
                 }
             }
@@ -71,7 +74,7 @@ final class SaveTransfer implements MemoryTransfer {
             @Override
             public void close() {
                 synchronized (saver) {
-                    saver.pin(false);
+                    saver.unpin();
                 }
             }
         };
@@ -100,6 +103,7 @@ final class SaveTransfer implements MemoryTransfer {
             this.writer = writer;
             synchronized (saver) {
                 saver.follow(dirty);
+                saver.pin();
             }
             sent.nominateAll();
         }
@@ -135,6 +139,7 @@ final class SaveTransfer implements MemoryTransfer {
         public void close() {
             synchronized (saver) {
                 saver.unfollow(dirty);
+                saver.unpin();
             }
             writer.close();
             sent.close();
