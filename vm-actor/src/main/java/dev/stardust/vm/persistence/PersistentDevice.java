@@ -26,16 +26,24 @@ public record PersistentDevice(long guestAddress, long sizeBytes) {
     /** This much RAM lies below 4 GiB on both hypervisors. */
     private static final long LOW_RAM_BYTES = 2 * GIB;
 
+    private static final long BLOCKS_PER_GROUP = 32768;
+    private static final long DESCRIPTORS_PER_BLOCK = 128;
     private static final long MIN_INODES = 4096;
     private static final long BYTES_PER_INODE = 64 << 10;
 
-    /** Independent of the host's defaults. With meta_bg, the file system can grow without reserved blocks. */
-    private static final String FEATURES = "none,has_journal,extent,huge_file,large_file,flex_bg,meta_bg,uninit_bg,"
-            + "sparse_super,dir_index,dir_nlink,filetype,ext_attr,extra_isize";
+    /** Independent of the host's defaults.  */
+    private static final String FEATURES =
+            "none,has_journal,extent,huge_file,large_file,flex_bg,resize_inode,uninit_bg,"
+                    + "sparse_super,dir_index,dir_nlink,filetype,ext_attr,extra_isize";
 
-    /** Stripes of 2 MiB align the extents for huge pages. A new file needs no zeroing. */
+    /**
+     * Huge pages need extents that are aligned to 2 MiB. Stripes align small allocations, but a large one starts where a
+     * group's free space does. The resize limit makes each superblock and its 511 descriptor blocks fill exactly 2 MiB.
+     * A new file needs no zeroing.
+     */
     private static final String OPTIONS =
-            "stride=512,stripe_width=512,lazy_itable_init=1,lazy_journal_init=1,nodiscard,root_owner=0:0";
+            "stride=512,stripe_width=512,lazy_itable_init=1,lazy_journal_init=1,nodiscard,root_owner=0:0,resize="
+                    + 511L * DESCRIPTORS_PER_BLOCK * BLOCKS_PER_GROUP;
 
     /** Returns the device of a VM. It lies above the RAM on both hypervisors. */
     public static PersistentDevice of(int memoryMib, PersistentMemory memory) {
@@ -74,6 +82,10 @@ public record PersistentDevice(long guestAddress, long sizeBytes) {
                         Long.toString(Math.max(MIN_INODES, sizeBytes / BYTES_PER_INODE)),
                         "-I",
                         "256",
+                        "-G",
+                        Long.toString(2
+                                * Long.highestOneBit(sizeBytes / (BLOCKS_PER_GROUP * 4096)
+                                        + 1)), // Keeps all bitmaps and inode tables together at the start.
                         "-O",
                         FEATURES,
                         "-E",
