@@ -530,6 +530,11 @@ int mark_persistent_as(const char *name, void *address, size_t size, mode_t mode
     if (result == 0) {
         int fd = persistent_open(name, O_RDWR);
         result = close_with(fd, fd < 0 || fchmod(fd, mode) < 0 ? -1 : replace(address, size, PROT_READ | PROT_WRITE, fd, 0));
+        if (result < 0) {
+            int error = errno;
+            remove_persistent(name);
+            errno = error;
+        }
     }
     return reported(unblock_with(before, result));
 }

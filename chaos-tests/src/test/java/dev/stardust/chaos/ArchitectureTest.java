@@ -103,6 +103,8 @@ class ArchitectureTest {
                                     "dev.stardust.vm.network..",
                                     // Reads and writes bundles.
                                     "dev.stardust.vm.bundle..",
+                                    // Signs the list of program files with a local key.
+                                    "dev.stardust.vm.secureboot..",
                                     // Works on a local store.
                                     "dev.stardust.chunk.offline..",
                                     "dev.stardust.chunk.format..",

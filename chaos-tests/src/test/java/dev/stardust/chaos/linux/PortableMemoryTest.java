@@ -74,6 +74,7 @@ class PortableMemoryTest {
     void regionsSurviveRebootsMigrationCloningAndRollback(@TempDir Path dir) throws Exception {
         MemoryVm vm = MemoryVm.run(operator, "warm", MEMORY);
         assertEquals("empty", vm.state());
+        operator.type("run -d --tmpfs /run " + MEMORY + " busybox").refused(2, "would hide the persistent memory");
         rebootRounds(vm, 2);
         String secret = marker();
         String plain = marker();
@@ -225,7 +226,9 @@ class PortableMemoryTest {
         operator.type("memory mark tight cache 24MiB").refused(6);
         operator.out("balloon tight 16MiB");
         assertEquals(20 << 20, vm.status().path("reservedBytes").asLong());
+        operator.out("memory mark tight cache 1MiB --mode 0640");
         operator.out("memory mark tight cache 24MiB");
+        assertEquals("640", vm.shell("stat -c %a cache"));
         operator.type("balloon tight 0").refused(6, "persistent regions use that memory");
         vm.trigger("echo last >/run/persistent/words; echo c >/proc/sysrq-trigger");
         vm.awaitState("failed");

@@ -23,13 +23,13 @@ public final class EmptyPciBus implements BusDevice {
     public long read(long offset, int width) {
         int selected = address;
         if (offset < DATA) {
-            return selected >>> (offset * Byte.SIZE);
+            return (long) selected >>> (offset * Byte.SIZE);
         }
         if ((selected & ~REGISTER_MASK) != BRIDGE) {
             return -1;
         }
         int register = (selected & REGISTER_MASK) / Integer.BYTES;
-        return register < HEADER.length ? HEADER[register] >>> ((offset - DATA) * Byte.SIZE) : 0;
+        return register < HEADER.length ? (long) HEADER[register] >>> ((offset - DATA) * Byte.SIZE) : 0;
     }
 
     @Override

@@ -133,7 +133,7 @@ final class MemoryCommand {
         @Option(
                 names = "--mode",
                 paramLabel = "MODE",
-                description = "Set the permission bits, in octal (default: 0600).")
+                description = "Set the permission bits, in octal (default: 0600 for a new region).")
         private String mode;
 
         @Override

@@ -118,7 +118,7 @@ public final class Memories {
     /**
      * A request to create or grow a region.
      *
-     * @param mode the permission bits, in octal; missing for 0600
+     * @param mode the permission bits, in octal; missing to keep them, or for 0600 in a new region
      */
     public record Mark(@Needed String name, long sizeBytes, String mode) {}
 

@@ -24,6 +24,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /** Handles the API requests for the persistent memory of a VM. */
 final class MemoryRoutes {
@@ -112,8 +113,8 @@ final class MemoryRoutes {
     }
 
     private CompletionStage<Memories.Region[]> mark(String vm, Memories.Mark request) {
-        String mode = Objects.requireNonNullElse(request.mode(), "0600");
-        if (!mode.matches("0?[0-7]{3}")) {
+        String mode = request.mode();
+        if (mode != null && !mode.matches("0?[0-7]{3}")) {
             throw new ClusterException(
                     ErrorCode.USAGE,
                     "invalid mode '" + Names.printable(mode) + "': use octal permission bits such as 0600");
@@ -122,7 +123,12 @@ final class MemoryRoutes {
             throw new ClusterException(
                     ErrorCode.USAGE, "invalid region size " + request.sizeBytes() + ": use at least 1 byte");
         }
-        return regions(vm, Verb.GUEST_COMMAND, "mark", label(request.name()), Long.toString(request.sizeBytes()), mode);
+        return regions(
+                vm,
+                Verb.GUEST_COMMAND,
+                Stream.of("mark", label(request.name()), Long.toString(request.sizeBytes()), mode)
+                        .filter(Objects::nonNull)
+                        .toArray(String[]::new));
     }
 
     /** Checks that a name can be an argument of the guest's command, which applies the remaining rules. */

@@ -141,9 +141,19 @@ final class VmFields {
                 : List.of(spec);
     }
 
-    /** Rejects a tmpfs that would cover the mount point of a volume or host directory. */
+    /** Rejects a tmpfs that would cover the mount point of a volume, a host directory or the persistent memory. */
     private static void requireNoneHidden(FieldReader in, Extras extras, GuestSetup guest) {
         if (guest.tmpfs() != null) {
+            if (extras.persistentMemory() != null) {
+                guest.tmpfs().keySet().stream()
+                        .filter(path -> path.matches("/run(/(persistent|stardust)(/.*)?)?"))
+                        .forEach(
+                                path -> in.error(
+                                        "tmpfs",
+                                        "a tmpfs at " + path
+                                                + " would hide the persistent memory: remove it, since /run is in memory already"));
+            }
+
             Stream.concat(
                             extras.volumes().stream().map(VolumeMount::path),
                             extras.folders().stream().map(FolderMount::path))

@@ -30,7 +30,7 @@ public record Commit(
     /** The state before the first save. */
     public static final Commit NONE = new Commit(0, 0, 0, false, 0, 0, 0, 0, BootState.EMPTY, List.of());
 
-    private static final long MAX_DEVICE_BYTES = 2L * PersistentMemory.MAX_MIB << 20;
+    private static final long MAX_DEVICE_BYTES = (2L * PersistentMemory.MAX_MIB) << 20;
 
     void write(ByteBuffer out) {
         byte[] reason = boot.reason().getBytes(StandardCharsets.UTF_8);
