@@ -18,7 +18,7 @@ public record PersistentDevice(long guestAddress, long sizeBytes) {
     private static final long CONTROL_BYTES = 2 * MIB;
 
     /** Space for the journal, the inode tables and the control area. */
-    private static final long FIXED_OVERHEAD = 16 * MIB;
+    private static final long FIXED_OVERHEAD = 24 * MIB;
 
     /** One part in this many is added for block bitmaps and extent trees. */
     private static final int OVERHEAD_DIVISOR = 64;
@@ -91,7 +91,8 @@ public record PersistentDevice(long guestAddress, long sizeBytes) {
                         "-E",
                         OPTIONS,
                         "-J",
-                        "size=4",
+                        "size=10", // Growing changes 511 blocks in one transaction, which may take a quarter of the
+                        // journal.
                         image.toString(),
                         (sizeBytes - CONTROL_BYTES) / MIB + "M"));
     }
