@@ -25,6 +25,7 @@ int space_update(int root, uint64_t overhead_bytes, struct persistent_status *st
     }
     uint64_t limit = status->limit_bytes;
     uint64_t margin = MARGIN + limit / MARGIN_DIVISOR;
+    overhead_bytes += BLOCK; /* The resize inode has one block, which no scan finds. */
     uint64_t overhead = overhead_bytes < FREE_OVERHEAD ? overhead_bytes : FREE_OVERHEAD;
     /* Unlike a sum over the files, this includes deleted files that are still open. */
     uint64_t used = (fs.f_blocks - fs.f_bfree) * BLOCK;

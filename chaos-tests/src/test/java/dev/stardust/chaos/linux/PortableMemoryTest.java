@@ -72,9 +72,9 @@ class PortableMemoryTest {
 
     @Test
     void regionsSurviveRebootsMigrationCloningAndRollback(@TempDir Path dir) throws Exception {
-        MemoryVm vm = MemoryVm.run(operator, "warm", MEMORY);
+        MemoryVm vm = MemoryVm.run(operator, "lasting", MEMORY);
         assertEquals("empty", vm.state());
-        operator.type("run -d --tmpfs /run " + MEMORY + " busybox").refused(2, "would hide the persistent memory");
+        operator.type("run -d --tmpfs /run " + MEMORY + " busybox").refused(125, "would hide the persistent memory");
         rebootRounds(vm, 2);
         String secret = marker();
         String plain = marker();
@@ -86,7 +86,7 @@ class PortableMemoryTest {
         Path wire = dir.resolve("wire");
         Process capture = capture(wire);
         try {
-            operator.out("memory checkpoint warm good");
+            operator.out("memory checkpoint lasting good");
             vm.cli("migrate --to node-2");
             LocalCluster.await("the source has deleted its save", Operator.LIMIT_MS, () -> Files.notExists(source));
             assertEquals(sums, vm.sums());
@@ -97,14 +97,14 @@ class PortableMemoryTest {
         assertNotEquals("", MemoryVm.filesWith(plain, wire), "the capture shows ordinary memory");
         assertEquals("", MemoryVm.filesWith(secret, wire));
 
-        operator.out("clone warm --name twin");
+        operator.out("clone lasting --name twin");
         MemoryVm twin = new MemoryVm(operator, "twin");
         vm.shell("echo later >secret; echo disk >/root/file");
         assertEquals(sums, twin.sums());
         assertEquals("", MemoryVm.filesWith(secret, operator.nodes().folder()));
         twin.cli("rm --force");
 
-        operator.out("memory rollback warm good");
+        operator.out("memory rollback lasting good");
         assertEquals(sums, vm.sums());
         assertEquals("disk", vm.shell("cat /root/file"));
         Path file = vm.file();
