@@ -22,7 +22,7 @@ public final class MemoryOps {
     public static final String STATUS = "memory.status";
     public static final String SAVE = "memory.save";
 
-    /** Stops the guest for good, and saves. */
+    /** Stops the guest permanently, and saves. */
     public static final String FINISH = "memory.finish";
 
     /** Takes the {@link Value} of the balloon in bytes. */
