@@ -11,14 +11,15 @@ import java.util.List;
  * created, in the order of {@code disks}.
  *
  * @param name the VM's name; vCPU threads are called {@code vcpu<n>-<name>}, truncated to 15 bytes
- * @param memoryMib guest RAM in MiB
- * @param vcpus number of vCPUs
+ * @param memoryMib guest RAM at boot in MiB
+ * @param vcpus number of vCPUs at boot
  * @param cpu the CPU model that the guest sees
  * @param boot the kernel or BIOS to boot, or null if a saved state will be restored
- * @param base a file of exactly {@code memoryMib} MiB that is mapped copy-on-write as RAM, or null for zeroed RAM
+ * @param base a file of exactly {@link #mappedMib} MiB that is mapped copy-on-write as RAM, or null for zeroed RAM
  * @param serialLog the file that the guest's serial output is appended to
  * @param console the Unix socket for interactive access to the serial port, or null for none
  * @param disks the disks in order
+ * @param layout the current hotplug state, or null if the hardware is fixed
  */
 public record MachineSpec(
         String name,
@@ -29,9 +30,34 @@ public record MachineSpec(
         Path base,
         Path serialLog,
         Path console,
-        List<Disk> disks) {
+        List<Disk> disks,
+        MachineLayout layout) {
     public MachineSpec {
         disks = List.copyOf(disks);
+    }
+
+    /** Creates a spec with fixed hardware. */
+    public MachineSpec(
+            String name,
+            int memoryMib,
+            int vcpus,
+            CpuTemplate cpu,
+            BootSpec boot,
+            Path base,
+            Path serialLog,
+            Path console,
+            List<Disk> disks) {
+        this(name, memoryMib, vcpus, cpu, boot, base, serialLog, console, disks, null);
+    }
+
+    /** Returns a copy with the given hotplug state. */
+    public MachineSpec withLayout(MachineLayout other) {
+        return new MachineSpec(name, memoryMib, vcpus, cpu, boot, base, serialLog, console, disks, other);
+    }
+
+    /** Returns the size of the RAM's mapping: the boot RAM and the virtio-mem regions. */
+    public int mappedMib() {
+        return memoryMib + (layout == null ? 0 : layout.totalHeadroomMib());
     }
 
     /** Returns a spec with one vCPU, the host's CPU model, and no kernel, base or disks. */
@@ -41,27 +67,27 @@ public record MachineSpec(
 
     /** Returns a copy with the given vCPU count and CPU model. */
     public MachineSpec withCpus(int count, CpuTemplate template) {
-        return new MachineSpec(name, memoryMib, count, template, boot, base, serialLog, console, disks);
+        return new MachineSpec(name, memoryMib, count, template, boot, base, serialLog, console, disks, layout);
     }
 
     /** Returns a copy with the given boot configuration. */
     public MachineSpec withBoot(BootSpec start) {
-        return new MachineSpec(name, memoryMib, vcpus, cpu, start, base, serialLog, console, disks);
+        return new MachineSpec(name, memoryMib, vcpus, cpu, start, base, serialLog, console, disks, layout);
     }
 
     /** Returns a copy whose RAM starts from the given base file. */
     public MachineSpec withBase(Path file) {
-        return new MachineSpec(name, memoryMib, vcpus, cpu, boot, file, serialLog, console, disks);
+        return new MachineSpec(name, memoryMib, vcpus, cpu, boot, file, serialLog, console, disks, layout);
     }
 
     /** Returns a copy with the given console socket. */
     public MachineSpec withConsole(Path socket) {
-        return new MachineSpec(name, memoryMib, vcpus, cpu, boot, base, serialLog, socket, disks);
+        return new MachineSpec(name, memoryMib, vcpus, cpu, boot, base, serialLog, socket, disks, layout);
     }
 
     /** Returns a copy with the given disks. */
     public MachineSpec withDisks(List<Disk> list) {
-        return new MachineSpec(name, memoryMib, vcpus, cpu, boot, base, serialLog, console, list);
+        return new MachineSpec(name, memoryMib, vcpus, cpu, boot, base, serialLog, console, list, layout);
     }
 
     /**

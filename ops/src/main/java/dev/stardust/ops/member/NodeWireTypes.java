@@ -21,6 +21,7 @@ import dev.stardust.vm.actor.GuestRequest;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.LogPart;
 import dev.stardust.vm.actor.MemoryRequest;
+import dev.stardust.vm.actor.Reconfigure;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VolumeOrder;
 
@@ -60,6 +61,8 @@ final class NodeWireTypes {
                 .register("host.base-saved", 1, BaseSaver.Saved.class)
                 .register("host.vm-reply", 1, VmReply.class)
                 .register("host.run-as", 1, HostActor.RunAs.class)
+                .register("host.reconfigure", 1, Reconfigure.class)
+                .register("host.reconfigured", 1, Reconfigure.Result.class)
                 .register("scheduler.deploy", 1, SchedulerV1.Deploy.class)
                 .register("scheduler.deployed", 1, SchedulerV1.Deployed.class)
                 .register("scheduler.deploy", 2, Deploy.class)

@@ -49,8 +49,11 @@ public record HostEntry(
     /** Adds persistent memory, the key store and Secure Boot. */
     public static final int PERSISTENT_MEMORY_LEVEL = 4;
 
+    /** Adds hotplug, guest garbage collection and partial snapshots. */
+    public static final int HOTPLUG_LEVEL = 5;
+
     /** The feature level of this version. */
-    public static final int LEVEL = PERSISTENT_MEMORY_LEVEL;
+    public static final int LEVEL = HOTPLUG_LEVEL;
 
     public HostEntry {
         hypervisors = hypervisors == null ? List.of(Hypervisor.KVM) : List.copyOf(hypervisors);

@@ -11,6 +11,7 @@ import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.FolderMount;
+import dev.stardust.vm.spec.Hardware;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Overhead;
 import dev.stardust.vm.spec.PersistentMemory;
@@ -566,7 +567,38 @@ public record ResolvedSpec(
         SaveRestrictions.requireMovable(this);
     }
 
-    ResolvedSpec withExtras(Extras other) {
+    /** Returns a copy with another number of vCPUs and memory size. */
+    public ResolvedSpec sized(int newCpus, int newMemoryMib) {
+        return new ResolvedSpec(
+                name,
+                newMemoryMib,
+                new Cpus(newCpus, cpus.template()),
+                boot,
+                disks,
+                networks,
+                extras,
+                base,
+                memory,
+                state,
+                strict,
+                spread,
+                hypervisor,
+                linux,
+                workload,
+                itself,
+                id);
+    }
+
+    /** Returns the size of the VM's memory image in snapshots and migrations, which includes the unused headroom. */
+    public int mappedMib() {
+        Hardware hardware = extras.hardware();
+        return hardware == null
+                ? memoryMib
+                : hardware.bootMemoryMib() + hardware.layout().totalHeadroomMib();
+    }
+
+    /** Returns a copy with other optional devices and mounts. */
+    public ResolvedSpec withExtras(Extras other) {
         return with(networks, other, hypervisor);
     }
 

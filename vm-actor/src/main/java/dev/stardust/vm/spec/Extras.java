@@ -18,12 +18,16 @@ import java.util.Set;
  * @param volumes named volumes, which outlive the VM
  * @param folders shared host directories
  * @param persistentMemory the VM's persistent memory, or null
+ * @param shape its hotplug limits and topology
+ * @param hardware its running or saved machine; null before it boots, and if it does not support hotplug
  */
 public record Extras(
         @JsonAnySetter Map<String, JsonNode> devices,
         List<VolumeMount> volumes,
         List<FolderMount> folders,
-        PersistentMemory persistentMemory) {
+        PersistentMemory persistentMemory,
+        Shape shape,
+        Hardware hardware) {
     /** No optional devices or mounts. */
     public static final Extras NONE = new Extras(Map.of(), List.of());
 
@@ -38,6 +42,16 @@ public record Extras(
         // Older versions omit these fields.
         volumes = volumes == null ? List.of() : List.copyOf(volumes);
         folders = folders == null ? List.of() : List.copyOf(folders);
+        shape = shape == null ? Shape.DEFAULT : shape;
+    }
+
+    /** Creates a value with the default shape. */
+    public Extras(
+            Map<String, JsonNode> devices,
+            List<VolumeMount> volumes,
+            List<FolderMount> folders,
+            PersistentMemory persistentMemory) {
+        this(devices, volumes, folders, persistentMemory, null, null);
     }
 
     /** Creates a value without persistent memory. */
@@ -66,6 +80,12 @@ public record Extras(
         if (persistentMemory != null) {
             all.put("persistentMemory", persistentMemory);
         }
+        if (!shape.equals(Shape.DEFAULT)) {
+            all.put("shape", shape);
+        }
+        if (hardware != null) {
+            all.put("hardware", hardware);
+        }
         return all;
     }
 
@@ -86,19 +106,19 @@ public record Extras(
 
     /** Returns a copy with other volumes. */
     public Extras withVolumes(List<VolumeMount> others) {
-        return new Extras(devices, others, folders, persistentMemory);
+        return new Extras(devices, others, folders, persistentMemory, shape, hardware);
     }
 
     /** Returns a copy with another image name or manifest id in the CD drive. */
     public Extras withCd(String other) {
         Map<String, JsonNode> all = new LinkedHashMap<>(devices);
         all.put(CD, TextNode.valueOf(other));
-        return new Extras(all, volumes, folders, persistentMemory);
+        return new Extras(all, volumes, folders, persistentMemory, shape, hardware);
     }
 
     /** Returns a copy with other host directories. */
     public Extras withFolders(List<FolderMount> others) {
-        return new Extras(devices, volumes, others, persistentMemory);
+        return new Extras(devices, volumes, others, persistentMemory, shape, hardware);
     }
 
     /** Returns the regions that the VM starts with, or null. See {@link PersistentMemory#content}. */
@@ -113,6 +133,16 @@ public record Extras(
 
     /** Returns a copy with other persistent memory. */
     public Extras withPersistentMemory(PersistentMemory other) {
-        return new Extras(devices, volumes, folders, other);
+        return new Extras(devices, volumes, folders, other, shape, hardware);
+    }
+
+    /** Returns a copy with other hotplug limits or another topology. */
+    public Extras withShape(Shape other) {
+        return new Extras(devices, volumes, folders, persistentMemory, other, hardware);
+    }
+
+    /** Returns a copy with another machine, or with none if {@code other} is null. */
+    public Extras withHardware(Hardware other) {
+        return new Extras(devices, volumes, folders, persistentMemory, shape, other);
     }
 }

@@ -3,6 +3,7 @@ package dev.stardust.vm.worker;
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.chunk.arrival.ArrivingFile;
+import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.hypervisor.machine.MachineSpec;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.spec.Boot;
@@ -23,6 +24,7 @@ import java.util.regex.Pattern;
  * @param tag opaque text that the worker keeps and reports to a restarted node, such as the VM's role in a
  *     migration
  * @param persistent its persistent memory, or null
+ * @param layout its hotplug state, or null. {@code memoryMib} and {@code cpus} are the values at boot, and a disk without a slot is opened but not attached
  */
 public record CreateMachine(
         String vm,
@@ -36,7 +38,8 @@ public record CreateMachine(
         Devices devices,
         Accelerator qemu,
         String tag,
-        @JsonInclude(JsonInclude.Include.NON_NULL) PersistentBlock persistent) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) PersistentBlock persistent,
+        @JsonInclude(JsonInclude.Include.NON_NULL) MachineLayout layout) {
     /** The name of the console socket, in the same directory as the serial log. */
     public static final String CONSOLE = "console.sock";
 
@@ -53,6 +56,23 @@ public record CreateMachine(
         disks = disks == null ? List.of() : List.copyOf(disks);
         devices = devices == null ? Devices.NONE : devices;
         tag = checkedTag(tag);
+    }
+
+    /** Creates a request with fixed hardware. */
+    public CreateMachine(
+            String vm,
+            long epoch,
+            int memoryMib,
+            Cpus cpus,
+            Boot boot,
+            String base,
+            String serialLog,
+            List<DiskFiles> disks,
+            Devices devices,
+            Accelerator qemu,
+            String tag,
+            PersistentBlock persistent) {
+        this(vm, epoch, memoryMib, cpus, boot, base, serialLog, disks, devices, qemu, tag, persistent, null);
     }
 
     /** Creates a request without persistent memory. */
@@ -89,7 +109,19 @@ public record CreateMachine(
     /** Returns a copy for another VM, with the same files. */
     CreateMachine named(String other, long otherEpoch) {
         return new CreateMachine(
-                other, otherEpoch, memoryMib, cpus, boot, base, serialLog, disks, devices, qemu, tag, persistent);
+                other,
+                otherEpoch,
+                memoryMib,
+                cpus,
+                boot,
+                base,
+                serialLog,
+                disks,
+                devices,
+                qemu,
+                tag,
+                persistent,
+                layout);
     }
 
     static String checkedTag(String tag) {
@@ -114,7 +146,8 @@ public record CreateMachine(
                 disks.stream()
                         .map(d -> new MachineSpec.Disk(
                                 d.serial(), d.readOnly(), d.limit().rateLimit()))
-                        .toList());
+                        .toList(),
+                layout);
     }
 
     /** Whether the base is loaded lazily, which requires a dedicated worker. */

@@ -1,0 +1,82 @@
+package dev.stardust.vm.spec;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
+
+/**
+ * A VM's hotplug limits and topology, as the user chose them. Unlike {@link Hardware}, they outlast a boot.
+ *
+ * <p>Internal: not part of the supported API.
+ *
+ * @param maxCpus the most vCPUs that the VM can have without a restart; 0 for the default
+ * @param maxMemoryMib the same limit for memory; 0 for the default
+ * @param sockets the number of CPU sockets, each of which is a NUMA node
+ * @param socketCpus the vCPUs of each socket; empty to distribute them evenly
+ * @param nodeMemoryMib the memory of each NUMA node; empty to put all memory on node 0
+ * @param detached the disks and network interfaces that the guest does not see. They keep their positions in the spec, so that the later ones keep their names
+ */
+public record Shape(
+        int maxCpus,
+        int maxMemoryMib,
+        int sockets,
+        List<Integer> socketCpus,
+        List<Integer> nodeMemoryMib,
+        List<String> detached) {
+    public static final Shape DEFAULT = new Shape(0, 0, 1, List.of(), List.of(), List.of());
+
+    public Shape {
+        socketCpus = List.copyOf(socketCpus);
+        nodeMemoryMib = List.copyOf(nodeMemoryMib);
+        detached = detached.stream().sorted().distinct().toList();
+    }
+
+    /** Returns the name of a VM's disk, which is also its serial number. */
+    public static String disk(int index) {
+        return "disk-" + index;
+    }
+
+    /** Returns the name of a VM's network interface. */
+    public static String network(int index) {
+        return "net-" + index;
+    }
+
+    public boolean isAttached(String device) {
+        return !detached.contains(device);
+    }
+
+    /** Returns the vCPUs of each socket for a VM with that many in total. */
+    public List<Integer> cpusPerSocket(int cpus) {
+        return socketCpus.isEmpty()
+                ? IntStream.range(0, sockets)
+                        .mapToObj(socket -> (cpus + sockets - 1 - socket) / sockets)
+                        .toList()
+                : socketCpus;
+    }
+
+    /** Returns the memory of each NUMA node for a VM with that much in total. */
+    public List<Integer> memoryPerNode(int memoryMib) {
+        return nodeMemoryMib.isEmpty()
+                ? IntStream.range(0, sockets)
+                        .mapToObj(node -> node == 0 ? memoryMib : 0)
+                        .toList()
+                : nodeMemoryMib;
+    }
+
+    public Shape withSocketCpus(List<Integer> counts) {
+        return new Shape(maxCpus, maxMemoryMib, sockets, counts, nodeMemoryMib, detached);
+    }
+
+    public Shape withNodeMemory(List<Integer> sizesMib) {
+        return new Shape(maxCpus, maxMemoryMib, sockets, socketCpus, sizesMib, detached);
+    }
+
+    public Shape withAttached(String device, boolean attached) {
+        List<String> others = new ArrayList<>(detached);
+        others.remove(device);
+        if (!attached) {
+            others.add(device);
+        }
+        return new Shape(maxCpus, maxMemoryMib, sockets, socketCpus, nodeMemoryMib, others);
+    }
+}
