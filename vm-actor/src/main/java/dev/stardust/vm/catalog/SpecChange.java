@@ -213,6 +213,7 @@ public final class SpecChange {
         TreeSet<String> devices = new TreeSet<>();
         old.fieldNames().forEachRemaining(devices::add);
         now.fieldNames().forEachRemaining(devices::add);
+        devices.remove("hardware"); // The host chooses it at each boot.
         for (String device : devices) {
             if (!old.path(device).equals(now.path(device))) {
                 different.add(FILE_FIELD_NAMES.getOrDefault(device, device));
