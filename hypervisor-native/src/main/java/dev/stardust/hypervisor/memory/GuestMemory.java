@@ -170,7 +170,7 @@ public final class GuestMemory implements AutoCloseable {
         blocks = more;
     }
 
-    /** Size of the boot RAM; zero once closed. */
+    /** Size of the boot RAM and its virtio-mem regions; zero once closed. */
     public long sizeBytes() {
         return blocks.length == 0 ? 0 : ram.sizeBytes();
     }
@@ -180,9 +180,9 @@ public final class GuestMemory implements AutoCloseable {
         return address;
     }
 
-    /** Returns the guest-physical regions in ascending order, which is also their order in the host mapping. */
+    /** Returns the regions of the boot memory map in ascending order, which is also their order in the mapping. */
     public List<MemoryRegion> regions() {
-        return blocks.length == 0 ? List.of() : ram.regions();
+        return blocks.length == 0 ? List.of() : ram.regions().stream().filter(region -> region.kind() == MemoryRegion.Kind.RAM).toList();
     }
 
     /** Returns the size of the contiguous RAM at guest-physical address 0, where boot data is loaded. */

@@ -1,5 +1,7 @@
 package dev.stardust.hypervisor.memory;
 
+import java.util.ArrayList;
+import java.util.List;
 import dev.stardust.hypervisor.memory.MemoryRegion.Kind;
 
 /**
@@ -9,8 +11,10 @@ import dev.stardust.hypervisor.memory.MemoryRegion.Kind;
  *
  * @param lowBytes RAM below the hole
  * @param highBytes RAM above the hole, or 0
+ * @param hotplugAddress the guest-physical start of the virtio-mem regions
+ * @param hotplugBytes the size of the virtio-mem regions, or 0. They follow the boot RAM in the host mapping
  */
-public record MemoryLayout(long lowBytes, long highBytes) {
+public record MemoryLayout(long lowBytes, long highBytes, long hotplugAddress, long hotplugBytes) {
     /** The maximum RAM of a guest: 4 TiB. Every page number then fits in an {@code int}. */
     public static final int MOST_MIB = 4 << 20;
 
@@ -36,6 +40,25 @@ public record MemoryLayout(long lowBytes, long highBytes) {
             throw new IllegalArgumentException("invalid RAM layout of " + lowBytes + " low and " + highBytes
                     + " high bytes: RAM must consist of whole 4 KiB pages and be at most " + MOST_MIB + " MiB");
         }
+        if (hotplugBytes != 0
+                && (hotplugBytes < 0
+                        || hotplugBytes > ((long) MOST_MIB << 20) - lowBytes - highBytes
+                        || hotplugAddress <= HIGH_START + highBytes
+                        || (lowBytes | highBytes | hotplugAddress | hotplugBytes) % LOW_UNIT != 0)) {
+            throw new IllegalArgumentException("invalid hotplug memory of " + hotplugBytes + " bytes at address "
+                    + hotplugAddress + ": it must be aligned and lie above the boot RAM, and both together must be"
+                    + " at most " + MOST_MIB + " MiB");
+        }
+    }
+
+    /** Creates a layout without virtio-mem regions. */
+    public MemoryLayout(long lowBytes, long highBytes) {
+        this(lowBytes, highBytes, 0, 0);
+    }
+
+    /** Returns a copy with virtio-mem regions of the given total size, which may be 0. */
+    public MemoryLayout withHotplug(long guestAddress, long bytes) {
+        return new MemoryLayout(lowBytes, highBytes, bytes == 0 ? 0 : guestAddress, bytes);
     }
 
     /** Returns the layout that Stardust's own hypervisor uses. */
@@ -49,16 +72,21 @@ public record MemoryLayout(long lowBytes, long highBytes) {
         return new MemoryLayout(low, sizeBytes - low);
     }
 
-    /** Returns the total size of RAM. */
+    /** Returns the total size of RAM, including the virtio-mem regions. */
     public long sizeBytes() {
-        return lowBytes + highBytes;
+        return lowBytes + highBytes + hotplugBytes;
     }
 
     /** Returns the regions for a contiguous host mapping that starts at {@code address}. */
     MemoryRegion[] regions(long address) {
-        MemoryRegion low = new MemoryRegion(Kind.RAM, 0, lowBytes, address);
-        return highBytes == 0
-                ? new MemoryRegion[] {low}
-                : new MemoryRegion[] {low, new MemoryRegion(Kind.RAM, HIGH_START, highBytes, address + lowBytes)};
+        List<MemoryRegion> all = new ArrayList<>();
+        all.add(new MemoryRegion(Kind.RAM, 0, lowBytes, address));
+        if (highBytes > 0) {
+            all.add(new MemoryRegion(Kind.RAM, HIGH_START, highBytes, address + lowBytes));
+        }
+        if (hotplugBytes > 0) {
+            all.add(new MemoryRegion(Kind.HOTPLUG, hotplugAddress, hotplugBytes, address + lowBytes + highBytes));
+        }
+        return all.toArray(new MemoryRegion[0]);
     }
 }

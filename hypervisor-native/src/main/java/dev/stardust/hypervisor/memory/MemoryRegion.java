@@ -12,7 +12,9 @@ public record MemoryRegion(Kind kind, long guestAddress, long sizeBytes, long ad
         /** Read and write. */
         RAM,
         /** Read-only. A write causes an MMIO exit. */
-        ROM
+        ROM,
+        /** Read and write, once the guest has plugged it through virtio-mem. It is not in the boot memory map. */
+        HOTPLUG
     }
 
     /** Returns the exclusive end address. */
