@@ -61,15 +61,20 @@ static void map_pieces(struct arrival *a, uint32_t first, uint32_t end) {
   memset(a->state + first, MAPPED, end - first);
 }
 
+/* The last possible piece extends to the end of the RAM. */
+static uint32_t piece_at(const struct arrival *a, size_t offset) {
+  return offset >> a->shift < MOST_PIECES ? (uint32_t)(offset >> a->shift) : MOST_PIECES - 1;
+}
+
 /* Records page faults. Returns whether a new piece was requested. */
 static bool note_faults(struct arrival *a) {
   uint32_t before = a->awaited_count;
   struct uffd_msg fault;
   while (read(a->faults, &fault, sizeof fault) == sizeof fault) {
-    uint64_t piece = (fault.arg.pagefault.address - (uintptr_t)a->ram) >> a->shift;
+    uint32_t piece = piece_at(a, fault.arg.pagefault.address - (uintptr_t)a->ram);
     if (piece < a->pieces && a->state[piece] == UNTOUCHED) {
       a->state[piece] = AWAITED;
-      a->awaited[a->awaited_count++] = (uint32_t)piece;
+      a->awaited[a->awaited_count++] = piece;
     }
   }
   /* If the disk is full and the request cannot be written, the piece is still fetched in its normal order. */
@@ -130,8 +135,8 @@ static bool open_here(struct arrival *a, const char *path) {
   close(fd);
   if (a->here == MAP_FAILED || memcmp(a->here, magic_and_version, SHIFT_AT) != 0) return false;
   a->shift = a->here[SHIFT_AT];
-  if (a->shift < LEAST_SHIFT || a->shift > MOST_SHIFT || (a->bytes - 1) >> a->shift >= MOST_PIECES) return false;
-  a->pieces = (uint32_t)((a->bytes - 1) >> a->shift) + 1;
+  if (a->shift < LEAST_SHIFT || a->shift > MOST_SHIFT) return false;
+  a->pieces = piece_at(a, a->bytes - 1) + 1;
   return a->here[PIECES_AT];
 }
 

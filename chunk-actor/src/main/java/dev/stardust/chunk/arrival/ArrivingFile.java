@@ -44,14 +44,16 @@ public final class ArrivingFile implements AutoCloseable {
     /** Opens a file that was created since the host last booted, to continue filling it. */
     ArrivingFile(Path file, Manifest manifest) throws IOException {
         this.manifest = manifest;
-        shift = shift(manifest);
         byte[] marks = Files.readAllBytes(here(file));
         if (marks.length != PIECES_AT + MAX_PIECES
                 || !Arrays.equals(marks, 0, MAGIC.length, MAGIC, 0, MAGIC.length)
-                || marks[MAGIC.length] != shift) {
+                || marks[MAGIC.length] < shift(manifest)
+                // Older versions derive the piece size from the size of the whole memory.
+                || marks[MAGIC.length] > shift(manifest.sizeBytes())) {
             throw new IOException(
                     here(file) + " is damaged or was written by another version: stop the VMs that use it");
         }
+        shift = marks[MAGIC.length];
         for (int piece = 0; piece < MAX_PIECES; piece++) {
             lacking.set(piece, marks[PIECES_AT + piece] == 0);
         }
@@ -110,8 +112,13 @@ public final class ArrivingFile implements AutoCloseable {
         return folder.resolve("memory.wanted");
     }
 
+    /** The last piece also covers the zeros after the last extent, so that unused headroom does not enlarge pieces. */
     private static int shift(Manifest manifest) {
-        return Math.max(MIN_SHIFT, Long.SIZE - Long.numberOfLeadingZeros((manifest.sizeBytes() - 1) / MAX_PIECES));
+        return shift(manifest.count() == 0 ? 1 : manifest.end(manifest.count() - 1));
+    }
+
+    private static int shift(long dataEnd) {
+        return Math.max(MIN_SHIFT, Long.SIZE - Long.numberOfLeadingZeros((dataEnd - 1) / MAX_PIECES));
     }
 
     private static IntStream extents(Manifest manifest, int shift, long piece) {

@@ -11,6 +11,7 @@ import dev.stardust.chunk.store.ChunkTier;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.function.LongPredicate;
+import java.util.function.LongUnaryOperator;
 
 /**
  * Stores guest RAM as chunks, and writes any manifest back to a file. Each chunk is a run of up to 16 non-zero 4 KiB
@@ -42,6 +43,22 @@ public final class PageRuns {
      */
     public static Manifest store(long address, long length, LongPredicate mayHold, ChunkSink sink, int threads)
             throws IOException {
+        LongUnaryOperator next = page -> {
+            while (page < length / PAGE_BYTES && !mayHold.test(page)) {
+                page++;
+            }
+            return page;
+        };
+        return storeSparse(address, length, next, sink, threads);
+    }
+
+    /**
+     * Stores memory in a time that does not depend on the size of its holes. Internal: not part of the supported API.
+     *
+     * @param nextPage returns the first page at or after its argument that may hold data, or -1
+     */
+    public static Manifest storeSparse(
+            long address, long length, LongUnaryOperator nextPage, ChunkSink sink, int threads) throws IOException {
         if (length <= 0 || length % PAGE_BYTES != 0 || address % PAGE_BYTES != 0) {
             throw new IllegalArgumentException(
                     "the memory's address and length must be multiples of the page size, 4096 bytes");
@@ -49,10 +66,10 @@ public final class PageRuns {
         try (ChunkPipeline pipeline = new ChunkPipeline(sink, threads)) {
             ChunkPipeline.Batch batch = pipeline.take();
             int filled = 0;
-            for (long at = 0; at < length; ) {
-                int run = run(address, at, length, mayHold);
+            for (long at = 0; at >= 0 && at < length; ) {
+                int run = run(address, at, length, page -> nextPage.applyAsLong(page) == page);
                 if (run == 0) {
-                    at += PAGE_BYTES;
+                    at = nextPage.applyAsLong(at / PAGE_BYTES + 1) * PAGE_BYTES;
                     continue;
                 }
                 if (filled + run > ChunkPipeline.BATCH_BYTES) {

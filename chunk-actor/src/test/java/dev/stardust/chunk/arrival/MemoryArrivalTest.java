@@ -167,4 +167,14 @@ class MemoryArrivalTest {
             assertThrows(IOException.class, this::arrival);
         }
     }
+
+    @Test
+    void unusedHeadroomDoesNotEnlargePieces() throws Exception {
+        Manifest large = manifest.sized(8L << 30);
+        ArrivingFile.create(file, large, store);
+        try (ArrivingFile opened = new ArrivingFile(file, large)) {
+            assertEquals(PIECE, opened.pieceBytes());
+            assertEquals(PIECES / 2, opened.lacking().cardinality());
+        }
+    }
 }

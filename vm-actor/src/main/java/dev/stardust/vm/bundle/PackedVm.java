@@ -1,5 +1,8 @@
 package dev.stardust.vm.bundle;
 
+import dev.stardust.vm.spec.Hardware;
+import dev.stardust.hypervisor.machine.MachineLayout;
+import dev.stardust.vm.spec.Shape;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -55,6 +58,7 @@ public record PackedVm(
     private static final int MOST_NETWORKS = 4;
     private static final int LEAST_MIB = 8;
     private static final int MOST_WAIT_S = 24 * 3600;
+    private static final Pattern DEVICE_NAME = Pattern.compile("[A-Za-z0-9_. -]{1,64}");
     private static final Pattern HOST_NAME = Pattern.compile("[A-Za-z0-9_]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9_])?");
 
     /** Limits kernels, initrds and modules, because they are written to host files before use. */
@@ -154,6 +158,7 @@ public record PackedVm(
                         .toList(),
                 vm.withFolders(List.of())
                         .extras()
+                        .withHardware(disksAlone ? null : vm.extras().hardware())
                         .withRegions(withKey(vm.extras().regions(), null)),
                 null,
                 disksAlone ? null : vm.memory(),
@@ -332,12 +337,44 @@ public record PackedVm(
         vm.networks().forEach(ResolvedSpec.Nic::wanted); // The conversion validates the fields.
         require((vm.memory() == null) == (vm.state() == null));
         vm.extras().devices().forEach((kind, setting) -> require(isDisc(kind) || setting.isBoolean()));
+        validateShape(vm.extras().shape());
+        if (vm.extras().hardware() != null) {
+            validateHardware(vm.extras().hardware());
+        }
         requireOwnVolumes();
         parts().forEach(part -> requireId(part.manifest()));
         if (hasMemory()) {
             requireId(vm.state());
             require(vm.hypervisor() != Hypervisor.AUTO);
         }
+    }
+
+    private void validateShape(Shape shape) {
+        require(shape.maxCpus() >= 0 && shape.maxCpus() <= MOST_CPUS);
+        require(shape.maxMemoryMib() >= 0 && shape.maxMemoryMib() <= MemoryLayout.MOST_MIB);
+        require(shape.sockets() >= 1 && shape.sockets() <= MOST_CPUS);
+        requireShares(shape.socketCpus(), shape.sockets(), vm.cpus().count());
+        requireShares(shape.nodeMemoryMib(), shape.sockets(), vm.memoryMib());
+        require(shape.detached().stream().allMatch(DEVICE_NAME.asMatchPredicate()));
+    }
+
+    private static void requireShares(List<Integer> shares, int sockets, int total) {
+        require(shares.isEmpty()
+                || (shares.size() == sockets
+                        && shares.stream().allMatch(share -> share >= 0)
+                        && shares.stream().mapToLong(share -> share).sum() == total));
+    }
+
+    private void validateHardware(Hardware hardware) {
+        MachineLayout layout = hardware.layout();
+        require(hardware.bootMemoryMib() >= LEAST_MIB
+                && hardware.bootMemoryMib() <= MemoryLayout.MOST_MIB - layout.totalHeadroomMib());
+        require(vm.memoryMib() <= vm.mappedMib());
+        require(layout.addedMib().stream().mapToInt(mib -> mib).sum() < vm.memoryMib());
+        require(layout.sockets() <= MOST_CPUS && layout.maxCpus() < MOST_CPUS + layout.sockets());
+        require(hardware.bootCpus() >= 1 && hardware.bootCpus() <= layout.maxCpus());
+        require(layout.cpus().containsAll(hardware.offlineCpus()));
+        require(layout.slots().keySet().stream().allMatch(DEVICE_NAME.asMatchPredicate()));
     }
 
     private void validateRegions() {
@@ -408,7 +445,7 @@ public record PackedVm(
             if (vm.hypervisor() == Hypervisor.QEMU) {
                 all.add(new Part(vm.state(), MOST_STATE_BYTES));
             }
-            all.add(new Part(vm.memory(), (long) vm.memoryMib() << 20));
+            all.add(new Part(vm.memory(), (long) vm.mappedMib() << 20));
         }
         vm.disks().forEach(disk -> all.add(new Part(disk.manifest(), Long.MAX_VALUE)));
         vm.extras().volumes().forEach(volume -> all.add(new Part(volume.content(), (long) volume.sizeMib() << 20)));

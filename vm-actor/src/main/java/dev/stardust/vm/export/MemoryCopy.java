@@ -43,7 +43,11 @@ final class MemoryCopy implements AutoCloseable {
 
     /** Copies these pages on all processors, because the guest may be paused. No task keeps running after a failure. */
     void copy(DirtyBitmap pages) throws IOException {
-        LongStream.range(0, (pages.pages() + PIECE - 1) / PIECE)
+        long[] pieces = LongStream.iterate(
+                        pages.nextSet(0), page -> page >= 0, page -> pages.nextSet((page / PIECE + 1) * PIECE))
+                .map(page -> page / PIECE)
+                .toArray();
+        LongStream.of(pieces)
                 .parallel()
                 .filter(piece -> failure.get() == null)
                 .forEach(piece -> copy(pages, piece * PIECE, Math.min(pages.pages(), (piece + 1) * PIECE)));

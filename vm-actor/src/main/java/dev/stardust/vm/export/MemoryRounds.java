@@ -1,5 +1,9 @@
 package dev.stardust.vm.export;
 
+import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.libc.NativeException;
+import dev.stardust.hypervisor.libc.OpenFlags;
+import dev.stardust.hypervisor.memory.TouchedPages;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.vm.qemu.QemuMachine;
@@ -14,16 +18,16 @@ final class MemoryRounds implements AutoCloseable {
     private static final int FEW_PAGES = 256;
 
     private final LocalMachine machine;
-    private final boolean ofBase;
+    private final String base;
     private final MemoryCopy file;
     private final DirtyBitmap pages;
     private boolean logs;
     private boolean finished;
 
-    /** @param ofBase whether the VM started from a base, so that untouched pages may hold data */
-    MemoryRounds(LocalMachine machine, boolean ofBase, Path target) throws IOException {
+    /** @param base the file that the RAM started from, or null */
+    MemoryRounds(LocalMachine machine, String base, Path target) throws IOException {
         this.machine = machine;
-        this.ofBase = ofBase;
+        this.base = base;
         pages = DirtyBitmap.forBytes(machine.memory().sizeBytes());
         file = new MemoryCopy(target, machine.memory());
     }
@@ -52,7 +56,7 @@ final class MemoryRounds implements AutoCloseable {
         finished = true;
         if (logs) {
             machine.collectDirty(pages);
-            if (!ofBase && machine instanceof QemuMachine qemu && qemu.logsByHash()) {
+            if (base == null && machine instanceof QemuMachine qemu && qemu.logsByHash()) {
                 file.addWritten(pages); // The hash log may miss a page that the guest has since released.
             }
         } else {
@@ -65,10 +69,19 @@ final class MemoryRounds implements AutoCloseable {
     }
 
     private void chooseAll() {
-        if (ofBase) {
+        machine.memory().addTouched(pages); // Reading untouched pages would allocate them.
+        if (base == null) {
+            return;
+        }
+        try {
+            int fd = Libc.open(base, OpenFlags.READ_ONLY);
+            try {
+                TouchedPages.ofFile(fd, machine.memory().sizeBytes(), pages);
+            } finally {
+                Libc.C.close(fd);
+            }
+        } catch (NativeException deleted) {
             pages.setAll();
-        } else {
-            machine.memory().addTouched(pages); // Reading untouched pages would allocate them.
         }
     }
 

@@ -179,7 +179,7 @@ final class VmExport {
 
     private MemoryRounds begin(JsonNode args) throws IOException {
         Path file = Files.createDirectories(folder(args)).resolve(BaseExport.MEMORY);
-        return new MemoryRounds(vm.machineAs(LocalMachine.class), vm.spec().base() != null, file);
+        return new MemoryRounds(vm.machineAs(LocalMachine.class), vm.spec().base(), file);
     }
 
     private synchronized Reply done() {

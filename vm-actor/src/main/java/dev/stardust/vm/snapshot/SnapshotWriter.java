@@ -103,7 +103,7 @@ final class SnapshotWriter {
         CountingSink sink = new CountingSink(chunks.sink(options.level()));
         String memory = options.disksAlone()
                 ? null
-                : ManifestStore.write(memory(export, vm.memoryMib(), sink), sink)
+                : ManifestStore.write(memory(export, host.assigned(vm).mappedMib(), sink), sink)
                         .hex();
         String state = options.disksAlone() && options.devices() == null ? null : state(export, vm, sink);
         List<ResolvedSpec.Disk> made = new ArrayList<>();
@@ -148,13 +148,13 @@ final class SnapshotWriter {
         return id.hex();
     }
 
-    private static Manifest memory(Export export, int memoryMib, ChunkSink sink) throws IOException {
-        long length = (long) memoryMib << 20;
+    private static Manifest memory(Export export, int mappedMib, ChunkSink sink) throws IOException {
+        long length = (long) mappedMib << 20;
         int fd = Libc.open(export.folder().resolve(BaseExport.MEMORY).toString(), OpenFlags.READ_ONLY);
         try (MappedMemory mapped = MappedMemory.readOnly(fd, length)) {
             DirtyBitmap data = DirtyBitmap.forBytes(length);
             TouchedPages.ofFile(fd, length, data);
-            return PageRuns.store(mapped.address(), length, data::get, sink, THREADS);
+            return PageRuns.storeSparse(mapped.address(), length, data::nextSet, sink, THREADS);
         } finally {
             Libc.C.close(fd);
         }
