@@ -4,6 +4,8 @@
  * - A clone's RAM is a private mapping of its base. QEMU opens that file for writing, which the sandbox forbids, so the file named
  *   by STARDUST_BASE is opened read-only. QEMU believes that the memory is shared and therefore leaves it out of the saved state.
  *   With STARDUST_HERE and STARDUST_WANTED, the base is loaded lazily.
+ * - The virtio-mem regions follow the boot RAM in the same file, but QEMU before 8.1 maps files only from their start. The whole file is
+ *   mapped once, and the path REGION_PATH followed by an offset opens a window into that mapping.
  * - To free a ballooned page, QEMU punches a hole in the RAM's file and gives up if that fails. A clone's base must not change, so
  *   the hole is skipped and only the clone's private copy of the page is dropped.
  * - QEMU's user network lets a guest reach the host's loopback address, where the node listens, through the gateway address. All
@@ -33,6 +35,7 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/types.h>
 #include <sys/un.h>
@@ -50,11 +53,45 @@ enum { USER_MODE_ONLY = 1, FEATURE_WP_SHMEM = 1 << 12, FEATURE_WP_ASYNC = 1 << 1
 
 static int ram_fd = -1;
 
-/* The RAM of a clone; empty in any other machine. */
-static char *clone_ram;
-static size_t clone_bytes;
+/* The mapping of the whole file, which starts with the boot RAM. */
+static char *ram;
+static size_t ram_bytes, boot_bytes;
+static int is_clone;
+
+static const char REGION_PATH[] = "/proc/self/stardust-ram/";
+
+/* Linux reports free pages in blocks of up to MAX_REPORTED_BYTES. */
+enum { MAX_FDS = 4096, HUGE_PAGE_BYTES = 2 << 20, MAX_REPORTED_BYTES = 4 << 20 };
+
+/* For each descriptor of a virtio-mem region, the region's offset in the file. */
+static size_t region_offsets[MAX_FDS];
+
+static int in_regions(uintptr_t address) { return address - (uintptr_t)ram - boot_bytes < ram_bytes - boot_bytes; }
+
+/* Returns 0 for any other descriptor, including a region's that QEMU has closed and reused. */
+static size_t region_offset(int fd) {
+  struct stat file, of_ram;
+  if (fd < 0 || fd >= MAX_FDS || !region_offsets[fd] || fstat(fd, &file) < 0 || fstat(ram_fd, &of_ram) < 0) return 0;
+  return file.st_dev == of_ram.st_dev && file.st_ino == of_ram.st_ino ? region_offsets[fd] : 0;
+}
+
+static int open_region(size_t offset) {
+  errno = EINVAL;
+  int fd = in_regions((uintptr_t)ram + offset) ? fcntl(ram_fd, F_DUPFD_CLOEXEC, 0) : -1;
+  if (fd >= MAX_FDS) {
+    close(fd);
+    errno = EMFILE;
+    return -1;
+  }
+  if (fd >= 0) region_offsets[fd] = offset;
+  return fd;
+}
+
+/* See Preload.KEEP_REGIONS. */
+static int keeps_regions(void) { return access("keep-regions", F_OK) == 0; }
 
 static int open_by(const char *name, const char *path, int flags, mode_t mode) {
+  if (strncmp(path, REGION_PATH, strlen(REGION_PATH)) == 0) return open_region(strtoull(path + strlen(REGION_PATH), NULL, 10));
   const char *base = getenv("STARDUST_BASE");
   opener *real = (opener *)dlsym(RTLD_NEXT, name);
   if (ram_fd >= 0 || strcmp(path, base ? base : "/proc/self/fd/0") != 0) return real(path, flags, mode);
@@ -62,7 +99,7 @@ static int open_by(const char *name, const char *path, int flags, mode_t mode) {
   return ram_fd;
 }
 
-static void send_file(int to, int file, void *ram) {
+static void send_file(int to, int file) {
   _Alignas(struct cmsghdr) char room[CMSG_SPACE(sizeof file)] = {0};
   struct iovec address = {&ram, sizeof ram};
   struct msghdr message = {.msg_iov = &address, .msg_iovlen = 1, .msg_control = room, .msg_controllen = sizeof room};
@@ -73,31 +110,73 @@ static void send_file(int to, int file, void *ram) {
 }
 
 /* Sends the worker a userfaultfd. Without one, the worker finds dirty pages by hashing. */
-static void hand_over_watch(void *ram) {
+static void hand_over_watch(void) {
   int faults = syscall(SYS_userfaultfd, O_CLOEXEC | USER_MODE_ONLY);
   if (faults < 0) return;
   struct uffdio_api api = {.api = UFFD_API, .features = FEATURE_WP_SHMEM | FEATURE_WP_ASYNC};
   struct sockaddr_un worker = {.sun_family = AF_UNIX, .sun_path = "writes.sock"};
   int to = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (ioctl(faults, UFFDIO_API, &api) == 0 && connect(to, (struct sockaddr *)&worker, sizeof worker) == 0) send_file(to, faults, ram);
+  if (ioctl(faults, UFFDIO_API, &api) == 0 && connect(to, (struct sockaddr *)&worker, sizeof worker) == 0) send_file(to, faults);
   close(to);
   close(faults);
 }
 
-static void *map_by(const char *name, void *at, size_t length, int access, int flags, int fd, off64_t offset) {
-  memory_mapper *real = (memory_mapper *)dlsym(RTLD_NEXT, name);
-  if (fd < 0 || fd != ram_fd) return real(at, length, access, flags, fd, offset);
+static void *map_ram(memory_mapper *real, void *at, size_t length, int protection, int flags) {
   const char *base = getenv("STARDUST_BASE");
-  void *ram = real(at, length, access, base ? (flags & ~MAP_TYPE) | MAP_PRIVATE : flags, fd, offset);
-  if (ram == MAP_FAILED) return ram;
-  if (base) {
-    clone_ram = ram;
-    clone_bytes = length;
+  struct stat file;
+  if (fstat(ram_fd, &file) < 0) return MAP_FAILED;
+  size_t bytes = length;
+  if ((size_t)file.st_size > length) {
+    /* QEMU has reserved addresses for the boot RAM only. The margins remain as guard pages. */
+    bytes = file.st_size;
+    char *reserved = real(NULL, bytes + 2 * HUGE_PAGE_BYTES, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (reserved == MAP_FAILED) return MAP_FAILED;
+    at = reserved + HUGE_PAGE_BYTES - (uintptr_t)reserved % HUGE_PAGE_BYTES;
+    flags |= MAP_FIXED | MAP_NORESERVE;
   }
-  hand_over_watch(ram);
+  void *mapped = real(at, bytes, protection, base ? (flags & ~MAP_TYPE) | MAP_PRIVATE : flags, ram_fd, 0);
+  if (mapped == MAP_FAILED) return MAP_FAILED;
+  ram = mapped;
+  boot_bytes = length;
+  ram_bytes = bytes;
+  is_clone = base != NULL;
+  hand_over_watch();
   const char *here = getenv("STARDUST_HERE");
-  if (here && !arrival_begin(ram, length, base, here, getenv("STARDUST_WANTED"), 1)) return MAP_FAILED;
+  if (here && !arrival_begin(ram, bytes, base, here, getenv("STARDUST_WANTED"), 1)) return MAP_FAILED;
   return here || never_again() ? ram : MAP_FAILED;
+}
+
+static void *map_by(const char *name, void *at, size_t length, int protection, int flags, int fd, off64_t offset) {
+  memory_mapper *real = (memory_mapper *)dlsym(RTLD_NEXT, name);
+  if (fd >= 0 && fd == ram_fd) return map_ram(real, at, length, protection, flags);
+  size_t region = ram ? region_offset(fd) : 0;
+  if (!region) return real(at, length, protection, flags, fd, offset);
+  errno = EINVAL;
+  return length <= ram_bytes - region ? ram + region : MAP_FAILED;
+}
+
+/* A region stays mapped when QEMU deletes its backend after a failed hotplug. */
+int munmap(void *at, size_t length) { return in_regions((uintptr_t)at) ? 0 : syscall(SYS_munmap, at, length); }
+
+/* From the vhost-user protocol. Both requests have a header and 8 more bytes before their regions. */
+enum { SET_MEM_TABLE = 5, ADD_MEM_REG = 37, VHOST_REGIONS_AT = 20 };
+struct __attribute__((packed)) vhost_region {
+  uint64_t guest_address, size, qemu_address, file_offset;
+};
+
+/* A vhost-user backend maps guest memory itself, so it needs each region's true offset. Only vhost-user sends descriptors. */
+ssize_t sendmsg(int fd, const struct msghdr *message, int flags) {
+  if (message->msg_controllen && message->msg_iovlen == 1 && message->msg_iov->iov_len > VHOST_REGIONS_AT) {
+    char *bytes = message->msg_iov->iov_base;
+    uint32_t request;
+    memcpy(&request, bytes, sizeof request);
+    struct vhost_region *regions = (struct vhost_region *)(bytes + VHOST_REGIONS_AT);
+    size_t count = (message->msg_iov->iov_len - VHOST_REGIONS_AT) / sizeof *regions;
+    for (size_t i = 0; (request == SET_MEM_TABLE || request == ADD_MEM_REG) && i < count; i++) {
+      if (in_regions(regions[i].qemu_address)) regions[i].file_offset = regions[i].qemu_address - (uintptr_t)ram;
+    }
+  }
+  return syscall(SYS_sendmsg, fd, message, flags);
 }
 
 void *mmap(void *at, size_t length, int access, int flags, int fd, off_t offset) {
@@ -109,8 +188,10 @@ void *mmap64(void *at, size_t length, int access, int flags, int fd, off64_t off
 }
 
 int fallocate(int fd, int mode, off_t offset, off_t length) {
-  if (clone_ram && fd == ram_fd && (mode & FALLOC_FL_PUNCH_HOLE)) return 0;
-  return syscall(SYS_fallocate, fd, mode, offset, length);
+  size_t region = region_offset(fd);
+  int keeps = region ? is_clone || keeps_regions() : is_clone && fd == ram_fd;
+  if (keeps && (mode & FALLOC_FL_PUNCH_HOLE)) return 0;
+  return syscall(SYS_fallocate, fd, mode, region + offset, length);
 }
 
 int fallocate64(int fd, int mode, off64_t offset, off64_t length) { return fallocate(fd, mode, offset, length); }
@@ -119,7 +200,7 @@ static int is_zero(const char *bytes, size_t length) { return bytes[0] == 0 && m
 
 static int is_zero_in_base(const char *page) {
   char content[PAGE_BYTES];
-  return pread(ram_fd, content, PAGE_BYTES, page - clone_ram) == PAGE_BYTES && is_zero(content, PAGE_BYTES);
+  return pread(ram_fd, content, PAGE_BYTES, page - ram) == PAGE_BYTES && is_zero(content, PAGE_BYTES);
 }
 
 /* Drops those pages of a range that read as zeros afterwards. */
@@ -134,11 +215,13 @@ static int drop_where_base_is_zero(char *begin, char *end) {
 
 /* A dropped page of a clone reads as in the base again. That is harmless for pages in the balloon, which QEMU drops one by one. Larger
    ranges come from free page reporting, and a guest that zeroes what it frees (init_on_free) relies on finding zeros there later.
-   QEMU does not reveal whether the guest does, so a range that holds only zeros keeps them. */
+   QEMU does not reveal whether the guest does, so a range that holds only zeros keeps them. Unplugged memory has no
+   defined content. */
 int madvise(void *at, size_t length, int advice) {
   char *begin = at;
-  int of_clone = (uintptr_t)begin - (uintptr_t)clone_ram < clone_bytes;
-  if (of_clone && advice == MADV_DONTNEED && length > PAGE_BYTES && is_zero(begin, length)) {
+  int of_clone = is_clone && (uintptr_t)begin - (uintptr_t)ram < ram_bytes;
+  int unplugged = in_regions((uintptr_t)begin) && length > MAX_REPORTED_BYTES;
+  if (of_clone && !unplugged && advice == MADV_DONTNEED && length > PAGE_BYTES && is_zero(begin, length)) {
     return drop_where_base_is_zero(begin, begin + length);
   }
   return syscall(SYS_madvise, at, length, advice);

@@ -59,7 +59,12 @@ public final class ForeignPages {
 
     /** Adds the pages of which the process has a private copy. */
     public void addTouched(DirtyBitmap into) {
-        TouchedPages.ofPrivateMapping(Long.toString(pid), address, sizeBytes, into);
+        addTouched(into, sizeBytes);
+    }
+
+    /** Like {@link #addTouched(DirtyBitmap)}, but scans only that many bytes at the start of the mapping. */
+    public void addTouched(DirtyBitmap into, long bytes) {
+        TouchedPages.ofPrivateMapping(Long.toString(pid), address, bytes, into);
     }
 
     /** Copies pages from the other process to the same offsets in the local memory that starts at {@code to}. */

@@ -149,6 +149,11 @@ final class NbdConnection {
         return agreed == null;
     }
 
+    /** Returns whether the client has selected that disk, or may be about to. */
+    boolean mayUse(String export) {
+        return agreed == null || agreed.export().name().equals(export);
+    }
+
     /** Returns whether a reply is being sent. */
     boolean isSending() {
         return output.isSending();

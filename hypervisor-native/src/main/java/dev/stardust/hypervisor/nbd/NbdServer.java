@@ -7,16 +7,18 @@ import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves disks over the Network Block Device (NBD) protocol on a Unix socket of mode 0600, to at most 16 clients. Up to
+ * Serves disks over the Network Block Device (NBD) protocol on a Unix socket of mode 0600, to at most 16 clients or two per disk, whichever is more. Up to
  * four requests per client run concurrently and complete in any order. A flush covers the completed writes of all
  * clients. A request may carry 32 MiB, and is processed in pieces of 2 MiB. A client is disconnected if it violates the
  * protocol or does not select a disk within 10 s.
@@ -68,7 +70,7 @@ public final class NbdServer implements AutoCloseable {
             throw new IllegalArgumentException("two disks exported at " + path + " have the same name");
         }
         this.path = path;
-        this.exports = List.copyOf(exports);
+        this.exports = new CopyOnWriteArrayList<>(exports);
         this.answerLimitMs = answerLimitMs;
         handshakeLimitNanos = TimeUnit.MILLISECONDS.toNanos(handshakeLimitMs);
         listener = LocalListener.at(path, MAX_CLIENTS);
@@ -109,7 +111,7 @@ public final class NbdServer implements AutoCloseable {
     }
 
     private synchronized void addClient(LocalListener.Connection client, int number) {
-        if (closed || connections.size() == MAX_CLIENTS) {
+        if (closed || connections.size() >= Math.max(MAX_CLIENTS, 2 * exports.size())) {
             LOG.warn("refused an NBD client at {}: {} clients are already connected", path, connections.size());
             client.close();
             return;
@@ -117,6 +119,20 @@ public final class NbdServer implements AutoCloseable {
         NbdConnection connection = new NbdConnection(this, number, client);
         connections.add(connection);
         connection.start();
+    }
+
+    /** Exports another disk, whose name must be new. */
+    public void add(NbdExport export) {
+        exports.add(export);
+    }
+
+    /** Stops exporting a disk and disconnects its clients. The disk is not accessed after this returns. */
+    public synchronized void remove(String name) {
+        exports.removeIf(export -> export.name().equals(name));
+        List<NbdConnection> users =
+                connections.stream().filter(c -> c.mayUse(name)).toList();
+        users.forEach(NbdConnection::hangUp);
+        awaitClosed(users);
     }
 
     Path path() {
@@ -223,12 +239,12 @@ public final class NbdServer implements AutoCloseable {
         quiesce();
         gate.close();
         hangUp(false);
-        awaitConnectionsClosed();
+        awaitClosed(connections);
     }
 
-    private synchronized void awaitConnectionsClosed() {
+    private synchronized void awaitClosed(Collection<NbdConnection> awaited) {
         boolean interrupted = false;
-        while (!connections.isEmpty()) {
+        while (awaited.stream().anyMatch(connections::contains)) {
             try {
                 wait();
             } catch (InterruptedException e) {

@@ -15,32 +15,47 @@ final class BasePages {
     private final GuestMemory view;
     private final ForeignPages own;
 
-    /** Pages in which the view may differ from the base; null if the guest has no balloon and so never drops a page. */
+    /** Pages in which the view may differ from the base. */
     private final DirtyBitmap copied;
+
+    private long reachableBytes;
+    private boolean discards;
 
     /**
      * Attaches to a running QEMU.
      *
      * @param view a private mapping of the base in this process
-     * @param balloon whether the guest can drop its private pages, which then revert to the base's content
      */
-    BasePages(Path base, GuestMemory view, long pid, boolean balloon) throws IOException {
-        this.copied = balloon ? DirtyBitmap.forBytes(view.sizeBytes()) : null;
+    BasePages(Path base, GuestMemory view, long pid) throws IOException {
+        this.copied = DirtyBitmap.forBytes(view.sizeBytes());
         this.view = view;
         this.own = ForeignPages.of(pid, base, view.sizeBytes());
+    }
+
+    /**
+     * Sets what the guest's current devices allow.
+     *
+     * @param bytes how much of the mapping the guest can reach
+     * @param canDiscard whether the guest can drop its private pages, which then revert to the base's content
+     */
+    void configure(long bytes, boolean canDiscard) {
+        reachableBytes = bytes;
+        discards |= canDiscard;
     }
 
     /** Copies the current content of all pages that the guest has written. */
     void refresh() {
         DirtyBitmap pages = DirtyBitmap.forBytes(view.sizeBytes());
-        own.addTouched(pages);
+        own.addTouched(pages, reachableBytes);
         refresh(pages);
     }
 
     /** Copies these pages, after adding to them those that the guest has dropped since they were last copied. */
     void refresh(DirtyBitmap pages) {
-        if (copied != null) {
+        if (discards) {
             addDropped(pages);
+        } else {
+            pages.orInto(copied);
         }
         own.copy(pages, view.address());
     }
@@ -48,7 +63,7 @@ final class BasePages {
     /** Dropping a page changes its content, but no log of writes shows it. */
     private void addDropped(DirtyBitmap pages) {
         DirtyBitmap held = DirtyBitmap.forBytes(view.sizeBytes());
-        own.addTouched(held);
+        own.addTouched(held, reachableBytes);
         DirtyBitmap dropped = DirtyBitmap.forBytes(view.sizeBytes());
         for (long page = copied.nextSet(0); page >= 0; page = copied.nextSet(page + 1)) {
             if (!held.get(page)) {
@@ -63,9 +78,7 @@ final class BasePages {
 
     /** Writes pages from the view into QEMU's memory. */
     void writeToGuest(long firstPage, long count) {
-        if (copied != null) {
-            copied.setRange(firstPage, count);
-        }
+        copied.setRange(firstPage, count);
         own.write(firstPage, count, view.address());
     }
 }

@@ -39,6 +39,9 @@ final class DhcpLeases {
                     && bytes.getInt(at + VERSION_AT) == VERSION
                     && bytes.getInt(at + 1) == bytes.getInt(at + FOOTER_AT + 1)) {
                 Arrays.fill(stream, at + LEASES_AT, at + FOOTER_AT, (byte) 0);
+                // QEMU numbers the networks as they are created, so hot-unplug leaves gaps that a new QEMU lacks. The
+                // section now holds nothing that a network needs, and the first network can load all of them.
+                bytes.putInt(at + VERSION_AT - Integer.BYTES, 0);
             }
         }
         return stream;

@@ -26,7 +26,12 @@ final class PortForwards {
 
     /** Opens all ports, or throws if one cannot be opened. */
     void openNow() {
-        for (String rule : rules()) {
+        open(rules());
+    }
+
+    /** Opens the ports of a network interface. They close when its backend is deleted. */
+    void open(List<String> rules) {
+        for (String rule : rules) {
             String answer = add(rule);
             if (!answer.isEmpty()) {
                 throw new MachineException(

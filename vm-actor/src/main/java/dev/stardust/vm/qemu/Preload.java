@@ -13,7 +13,15 @@ import java.util.Map;
 final class Preload {
     private static final String LIBRARY = "preload.so";
 
+    /** While this file exists in QEMU's directory, QEMU cannot discard the content of virtio-mem regions. */
+    static final String KEEP_REGIONS = "keep-regions";
+
     private Preload() {}
+
+    /** Returns the path under which QEMU maps the RAM's file from that offset. No such file exists. */
+    static String regionPath(long offset) {
+        return "/proc/self/stardust-ram/" + offset;
+    }
 
     /**
      * Writes the library and returns QEMU's environment.

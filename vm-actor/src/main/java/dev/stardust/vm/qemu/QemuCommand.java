@@ -4,11 +4,10 @@ import dev.stardust.hypervisor.boot.BootLoader;
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.machine.MachineException;
+import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.hypervisor.machine.MachineSpec;
 import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.hypervisor.memory.MemoryLayout;
-import dev.stardust.hypervisor.ratelimit.Rate;
-import dev.stardust.hypervisor.ratelimit.RateLimit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -56,6 +55,9 @@ final class QemuCommand {
     static List<String> of(QemuSpec spec, Accelerator accelerator, String type, String memory, boolean incoming) {
         QemuCommand command = new QemuCommand(spec);
         command.base(accelerator, type, memory);
+        if (spec.machine().layout() != null) {
+            command.hotplug(accelerator);
+        }
         command.persistentMemory();
         command.boot();
         command.consoles();
@@ -70,11 +72,16 @@ final class QemuCommand {
     /** Returns the guest-physical RAM layout, as in QEMU's hw/i386/pc_q35.c. The backing file has no gap. */
     static MemoryLayout memoryLayout(MachineSpec machine) {
         long bytes = (long) machine.memoryMib() << 20;
-        return MemoryLayout.split(bytes, bytes < LEAST_SPLIT_BYTES ? bytes : SPLIT_LOW_BYTES);
+        MemoryLayout boot = MemoryLayout.split(bytes, bytes < LEAST_SPLIT_BYTES ? bytes : SPLIT_LOW_BYTES);
+        MachineLayout layout = machine.layout();
+        return layout == null || layout.headroomMib() == 0
+                ? boot
+                : boot.withHotplug(
+                        layout.regionAddress(machine.memoryMib(), 0), (long) layout.totalHeadroomMib() << 20);
     }
 
-    static String diskExport(int index) {
-        return "disk-" + index;
+    private void add(List<QemuOption> options) {
+        options.forEach(option -> add(option.flag(), option.value()));
     }
 
     private void add(String... more) {
@@ -89,10 +96,11 @@ final class QemuCommand {
         }
         // A guest reset ends the machine, as on our own VMM.
         add("-no-reboot", "-S", "-vga", "none");
-        add("-machine", type + (memory == null ? "" : ",memory-backend=" + RAM) + ",vmport=off,smm=off");
+        boolean numa = machine.layout() != null && machine.layout().sockets() > 1;
+        add("-machine", type + (memory == null || numa ? "" : ",memory-backend=" + RAM) + ",vmport=off,smm=off");
         String room = ",tb-size=" + Accelerator.translationMib(machine.memoryMib());
         add("-accel", accelerator.option() + (accelerator == Accelerator.TCG ? room : ""));
-        add("-cpu", cpu(machine.cpu(), accelerator), "-smp", Integer.toString(machine.vcpus()));
+        add("-cpu", cpu(machine.cpu(), accelerator), "-smp", topology(machine));
         add("-m", machine.memoryMib() + "M");
         if (memory != null) {
             add(
@@ -100,12 +108,47 @@ final class QemuCommand {
                     // Despite share=on, a clone's writes stay private; see preload.c.
                     "memory-backend-file,id=" + RAM + ",size=" + machine.memoryMib() + "M,mem-path=" + escaped(memory)
                             + ",share=on");
+        } else if (numa) {
+            add("-object", "memory-backend-ram,id=" + RAM + ",size=" + machine.memoryMib() + "M");
+        }
+        for (int node = 0; numa && node < machine.layout().sockets(); node++) {
+            add("-numa", "node,nodeid=" + node + (node == 0 ? ",memdev=" + RAM : ""));
         }
         add("-chardev", "socket,id=monitor,path=" + MONITOR_SOCKET, "-mon", "chardev=monitor,mode=control");
     }
 
+    /** With a layout, all vCPUs but the first are separate devices, because their indexes may have gaps. */
+    private static String topology(MachineSpec machine) {
+        MachineLayout layout = machine.layout();
+        return layout == null
+                ? Integer.toString(machine.vcpus())
+                : "1,maxcpus=" + layout.maxCpus() + ",sockets=" + layout.sockets() + ",cores=" + layout.coresPerSocket()
+                        + ",threads=1";
+    }
+
+    private void hotplug(Accelerator accelerator) {
+        MachineSpec machine = spec.machine();
+        MachineLayout layout = machine.layout();
+        add(layout.cpus().stream()
+                .skip(1)
+                .map(cpu -> DeviceOptions.cpu(machine, accelerator, cpu))
+                .toList());
+        add("-device", DeviceOptions.BRIDGE);
+        // Persistent memory lies above the regions, and sets a higher limit.
+        if (layout.headroomMib() > 0 && spec.persistent() == null) {
+            long end = layout.regionAddress(machine.memoryMib(), layout.sockets());
+            add("-m", maxMemory(end - memoryLayout(machine).highBytes()));
+        }
+        spec.memoryNodes().forEach(node -> add(DeviceOptions.memory(machine, node)));
+    }
+
+    /** QEMU's range for memory devices starts after the RAM above 4 GiB, and is as long as maxmem exceeds the RAM. */
+    private String maxMemory(long endAddress) {
+        return "maxmem=" + (spec.machine().memoryMib() + ((endAddress - (4L << 30)) >> 20)) + "M";
+    }
+
     /** Prefers named CPU models, which are identical on all hosts. Host-specific features would prevent migration. */
-    private static String cpu(CpuTemplate template, Accelerator accelerator) {
+    static String cpu(CpuTemplate template, Accelerator accelerator) {
         if (template == CpuTemplate.X86_64_V3) {
             return "Haswell-noTSX,-pcid,-tsc-deadline,-invpcid,-spec-ctrl";
         }
@@ -116,9 +159,7 @@ final class QemuCommand {
     private void persistentMemory() {
         MemoryBlock block = spec.persistent();
         if (block != null) {
-            // QEMU's range for memory devices starts at 4 GiB or above, and is as long as maxmem exceeds the RAM.
-            long maxMib = spec.machine().memoryMib() + ((block.guestAddress() + block.sizeBytes() - (4L << 30)) >> 20);
-            add("-machine", "nvdimm=on", "-m", "slots=1,maxmem=" + maxMib + "M");
+            add("-machine", "nvdimm=on", "-m", "slots=1," + maxMemory(block.guestAddress() + block.sizeBytes()));
             add(
                     "-object",
                     "memory-backend-file,id=persistent,mem-path=/proc/self/fd/1,share=on,size=" + block.sizeBytes());
@@ -158,50 +199,14 @@ final class QemuCommand {
     }
 
     private void disks() {
-        List<MachineSpec.Disk> disks = spec.machine().disks();
-        for (int i = 0; i < disks.size(); i++) {
-            MachineSpec.Disk disk = disks.get(i);
-            String node = diskExport(i);
-            blockdev(node, disk.readOnly());
-            String drive = limited(node, disk.limit());
-            add(
-                    "-device",
-                    "virtio-blk-pci,drive=" + drive + ",serial=" + disk.serial() + ",num-queues=1,rerror=enospc");
-        }
-        for (QemuPart drive : spec.drives()) {
-            blockdev(drive.name(), true);
-            words.addAll(drive.words());
-        }
-    }
-
-    private void blockdev(String export, boolean readOnly) {
-        add(
-                "-blockdev",
-                "driver=nbd,node-name=" + export + ",server.type=unix,server.path=" + DISK_SOCKET + ",export=" + export
-                        + ",read-only=" + (readOnly ? "on" : "off") + ",discard=unmap");
-    }
-
-    private String limited(String node, RateLimit limit) {
-        if (limit.equals(RateLimit.NONE)) {
-            return node;
-        }
-        StringBuilder group = new StringBuilder("throttle-group,id=limit-").append(node);
-        append(group, "x-bps-total", limit.bytes());
-        append(group, "x-iops-total", limit.operations());
-        add("-object", group.toString());
-        String filter = node + "-limited";
-        add("-blockdev", "driver=throttle,node-name=" + filter + ",throttle-group=limit-" + node + ",file=" + node);
-        return filter;
-    }
-
-    private static void append(StringBuilder group, String option, Rate rate) {
-        if (rate.perSecond() > 0) {
-            group.append(',').append(option).append('=').append(rate.perSecond());
-        }
+        spec.machine().disks().forEach(disk -> add(DeviceOptions.disk(spec.machine(), disk)));
+        spec.drives().forEach(drive -> add(DeviceOptions.part(spec.machine(), drive)));
     }
 
     private void others() {
-        spec.parts().stream().filter(part -> part.drive() == null).forEach(part -> words.addAll(part.words()));
+        spec.parts().stream()
+                .filter(part -> part.drive() == null)
+                .forEach(part -> add(DeviceOptions.part(spec.machine(), part)));
         // Linux reports kernel panics through this device.
         add("-device", "pvpanic,events=1");
     }

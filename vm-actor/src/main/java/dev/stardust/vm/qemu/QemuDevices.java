@@ -21,7 +21,13 @@ final class QemuDevices {
     static List<DeviceReport> reports(QemuSpec spec, JsonNode blocks, JsonNode lines) {
         List<DeviceReport> reports = new ArrayList<>();
         for (int i = 0; i < spec.machine().disks().size(); i++) {
-            reports.add(report("disk " + i, "", counters(blocks, QemuCommand.diskExport(i))));
+            reports.add(report(
+                    "disk " + i,
+                    "",
+                    counters(
+                            blocks,
+                            DeviceOptions.topNode(
+                                    spec.machine(), spec.machine().disks().get(i)))));
         }
         for (QemuPart part : spec.parts()) {
             reports.add(report(
@@ -51,9 +57,7 @@ final class QemuDevices {
     private static SortedMap<String, Long> counters(JsonNode blocks, String node) {
         SortedMap<String, Long> counters = new TreeMap<>();
         for (JsonNode block : blocks) {
-            // A rate-limited disk has a throttle filter above its block node.
-            if (block.path("node-name").asText().equals(node)
-                    || block.path("node-name").asText().equals(node + "-limited")) {
+            if (block.path("node-name").asText().equals(node)) {
                 JsonNode stats = block.path("stats");
                 counters.put("read.bytes", stats.path("rd_bytes").asLong());
                 counters.put("read.requests", stats.path("rd_operations").asLong());

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.hypervisor.machine.DeviceReport;
 import dev.stardust.hypervisor.machine.ExtensibleMachine;
+import dev.stardust.hypervisor.machine.Hotplug;
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.machine.MachineLife;
 import dev.stardust.hypervisor.machine.MachineListener;
@@ -38,6 +39,9 @@ public final class QemuMachine implements ExtensibleMachine {
     private final MachineLife life;
     private final QemuParts parts;
 
+    /** Null if the hardware is fixed. */
+    private final QemuHotplug hotplug;
+
     /** The guest's shutdown reason, set on the monitor's thread. */
     private volatile String guestEnd = "";
 
@@ -48,6 +52,10 @@ public final class QemuMachine implements ExtensibleMachine {
 
     // Used only on the machine's thread.
     private WriteLog dirty;
+
+    /** Dirty pages from before the log was restarted, or null. */
+    private DirtyBitmap carried;
+
     private boolean hasKernel;
 
     /** The state saved during the current pause. QEMU can produce it only once per pause. */
@@ -59,6 +67,7 @@ public final class QemuMachine implements ExtensibleMachine {
         life = new MachineLife(spec.machine().name(), spec.machine().boot() != null, () -> 0, listener);
         SpaceWatch space = new SpaceWatch(life::waitsFor);
         parts = QemuParts.build(spec, disks, host, space, this::onEvent, this::processEnded);
+        hotplug = spec.machine().layout() == null ? null : new QemuHotplug(life, parts, this::restartDirtyLog);
     }
 
     /**
@@ -76,6 +85,14 @@ public final class QemuMachine implements ExtensibleMachine {
     @Override
     public String name() {
         return spec.machine().name();
+    }
+
+    /** Returns the interface that changes this machine's hardware. The machine must have a layout. */
+    public Hotplug<QemuPart> hotplug() {
+        if (hotplug == null) {
+            throw new MachineException("machine " + name() + " was started without hotplug support: restart it");
+        }
+        return hotplug;
     }
 
     /** Returns the pid of the QEMU process. */
@@ -116,7 +133,7 @@ public final class QemuMachine implements ExtensibleMachine {
         return life.submit(
                 "query the devices of",
                 () -> QemuDevices.reports(
-                        spec,
+                        parts.spec(),
                         parts.monitor().execute("query-blockstats", none(), COMMAND_MS),
                         parts.monitor().execute("query-chardev", none(), COMMAND_MS)));
     }
@@ -124,7 +141,8 @@ public final class QemuMachine implements ExtensibleMachine {
     @Override
     public CompletionStage<Void> tell(String device, long... numbers) {
         return life.submit(
-                "set the " + device + " of", () -> spec.part(device).control().tell(this::command, numbers));
+                "set the " + device + " of",
+                () -> parts.spec().part(device).control().tell(this::command, numbers));
     }
 
     @Override
@@ -246,7 +264,20 @@ public final class QemuMachine implements ExtensibleMachine {
         return life.operate("query the dirty page tracking of", () -> dirty instanceof DirtyByHash);
     }
 
+    /** Adapts an active log to new memory or another writer. Every touched page then counts as dirty once. */
+    private void restartDirtyLog() {
+        if (dirty != null) {
+            DirtyBitmap pages = DirtyBitmap.forBytes(memory().sizeBytes());
+            collectDirty(pages);
+            closeDirtyLog();
+            dirty = parts.logWrites();
+            memory().addTouched(pages);
+            carried = pages;
+        }
+    }
+
     private void closeDirtyLog() {
+        carried = null;
         if (dirty != null) {
             dirty.close();
             dirty = null;
@@ -260,6 +291,10 @@ public final class QemuMachine implements ExtensibleMachine {
                 throw new MachineException("dirty page tracking is not enabled");
             }
             dirty.collect(into, life.running());
+            if (carried != null) {
+                carried.orInto(into);
+                carried = null;
+            }
         });
     }
 
@@ -373,6 +408,8 @@ public final class QemuMachine implements ExtensibleMachine {
             guestEnd = event.path("data").path("guest").asBoolean()
                     ? reset ? MachineStatus.RESET : "guest powered off"
                     : "";
+        } else if (name.equals("DEVICE_DELETED") && hotplug != null) {
+            hotplug.onEjected(event.path("data").path("device").asText());
         } else if (name.equals("GUEST_PANICKED")) {
             life.end(Phase.FAILED, MachineStatus.PANIC);
         } else if (inHandover && (name.equals("STOP") || name.equals("RESUME"))) {

@@ -3,6 +3,7 @@ package dev.stardust.vm.qemu;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
+import java.util.Collections;
 import java.util.List;
 
 /**
@@ -72,5 +73,10 @@ public record QemuPart(
     /** Whether a vhost-user backend outside QEMU writes to guest memory for this device. */
     boolean isServedOutside() {
         return words.stream().anyMatch(word -> word.startsWith("vhost-user-"));
+    }
+
+    /** Whether this is a single device that needs no medium and no socket of its own. */
+    boolean isHotpluggable() {
+        return drive == null && socket == null && Collections.frequency(words, "-device") == 1;
     }
 }

@@ -8,6 +8,7 @@ import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.libc.NativeException;
 import dev.stardust.hypervisor.machine.ConsoleThread;
 import dev.stardust.hypervisor.machine.MachineException;
+import dev.stardust.hypervisor.machine.MachineSpec;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.machine.Resources;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
@@ -26,6 +27,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -36,10 +38,15 @@ import java.util.function.Consumer;
 
 /** Owns the resources of one QEMU machine: memory, NBD server, console, and the QEMU process with its monitor. */
 final class QemuParts {
-    private final QemuSpec spec;
+    /** Lists the devices that are attached now. */
+    private volatile QemuSpec spec;
+
     private final QemuHost host;
 
-    private final List<BlockBackend> backends;
+    /** The disks and drives by export name. */
+    private final Map<String, BlockBackend> backends = new LinkedHashMap<>();
+
+    private final NbdServer nbd;
     private final RetryingDisks retryingDisks;
 
     /** Excludes the disks, which the caller owns until the machine has been created. */
@@ -70,16 +77,17 @@ final class QemuParts {
         this.host = host;
 
         this.resources = resources;
-        backends = new ArrayList<>(disks);
         retryingDisks = new RetryingDisks(space);
         List<NbdExport> exports = new ArrayList<>();
         for (int i = 0; i < disks.size(); i++) {
-            boolean readOnly = spec.machine().disks().get(i).readOnly();
-            exports.add(new NbdExport(QemuCommand.diskExport(i), retryingDisks.of(disks.get(i)), readOnly));
+            MachineSpec.Disk disk = spec.machine().disks().get(i);
+            String name = DeviceOptions.diskNode(spec.machine(), disk);
+            exports.add(new NbdExport(name, retryingDisks.of(disks.get(i)), disk.readOnly()));
+            backends.put(name, disks.get(i));
         }
         for (QemuPart drive : spec.drives()) {
             exports.add(new NbdExport(drive.name(), drive.drive(), true));
-            backends.add(drive.drive());
+            backends.put(drive.name(), drive.drive());
         }
         SerialLog log = resources.add(new SerialLog(spec.machine().serialLog()));
         ConsoleBackend console = resources.add(
@@ -93,7 +101,7 @@ final class QemuParts {
                 resources.add(() -> Files.deleteIfExists(spec.socket(part.socket())));
             }
         }
-        resources.add(new NbdServer(spec.socket(QemuCommand.DISK_SOCKET), exports));
+        nbd = resources.add(new NbdServer(spec.socket(QemuCommand.DISK_SOCKET), exports));
         if (!HostSystem.IS_LINUX) {
             begin(false, () -> qemu.start(null, false, Map.of(), resources));
         } else if (spec.machine().base() == null) {
@@ -176,6 +184,34 @@ final class QemuParts {
         return kind().seal(qemu.features().recordIn(stream));
     }
 
+    QemuSpec spec() {
+        return spec;
+    }
+
+    /** Records that a device was attached or detached. */
+    void update(QemuSpec changed) {
+        spec = changed;
+        if (basePages != null) {
+            basePages.configure(changed.reachableBytes(), changed.discardsMemory());
+        }
+    }
+
+    /** Serves another disk to QEMU, and takes ownership of it. */
+    void export(String name, BlockBackend disk, boolean readOnly) {
+        nbd.add(new NbdExport(name, retryingDisks.of(disk), readOnly));
+        backends.put(name, disk);
+    }
+
+    BlockBackend exported(String name) {
+        return backends.get(name);
+    }
+
+    /** Stops serving a disk, and gives up its ownership. */
+    void unexport(String name) {
+        nbd.remove(name);
+        backends.remove(name);
+    }
+
     QemuHost host() {
         return host;
     }
@@ -256,8 +292,8 @@ final class QemuParts {
             memory = resources.add(GuestMemory.fromBase(base, memoryLayout()));
             begin(meanwhile, () -> {
                 qemu.start(base.toString(), false, Preload.environment(spec.folder(), base), resources);
-                boolean balloon = spec.parts().stream().anyMatch(QemuPart::isBalloon);
-                basePages = new BasePages(base, memory, qemu.process().pid(), balloon);
+                basePages = new BasePages(base, memory, qemu.process().pid());
+                basePages.configure(spec.reachableBytes(), spec.discardsMemory());
             });
         }
     }
@@ -278,9 +314,9 @@ final class QemuParts {
     WriteLog logWrites() {
         long bytes = memory().sizeBytes();
         awaitStart();
-        Optional<ForeignWrites> writes = spec.parts().stream().anyMatch(QemuPart::isServedOutside)
+        Optional<ForeignWrites> writes = spec.hasOutsideWriter()
                 ? Optional.empty()
-                : qemu.watch().begin(qemu.process().pid(), bytes, basePages == null);
+                : qemu.watch().begin(qemu.process().pid(), spec.reachableBytes(), basePages == null);
         WriteLog log = writes.<WriteLog>map(exact -> new DirtyByKernel(exact, bytes, basePages))
                 .orElseGet(() -> new DirtyByHash(memory, host.hasher(), this::refresh));
         try {
@@ -327,7 +363,7 @@ final class QemuParts {
             started.exceptionally(told -> null).join();
         }
         Resources disksToo = new Resources();
-        for (BlockBackend backend : backends) {
+        for (BlockBackend backend : backends.values()) {
             disksToo.add(backend);
             disksToo.add(backend::flush);
         }

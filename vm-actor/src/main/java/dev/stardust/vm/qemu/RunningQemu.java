@@ -8,6 +8,7 @@ import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.machine.MachineSpec;
 import dev.stardust.hypervisor.machine.Resources;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -83,6 +84,13 @@ final class RunningQemu {
         if (HostSystem.IS_LINUX) {
             watch = resources.add(new WriteWatch(spec.folder()));
         }
+        // A new virtio-mem device discards its region, which may already hold the memory of the guest to restore.
+        Path keepRegions = spec.folder().resolve(Preload.KEEP_REGIONS);
+        if (spec.memoryNodes().findAny().isPresent()) {
+            Files.deleteIfExists(keepRegions);
+            Files.createFile(keepRegions);
+            resources.add(() -> Files.deleteIfExists(keepRegions));
+        }
         try (Listener forSerial = new Listener(spec.socket(QemuCommand.SERIAL_SOCKET));
                 Listener forMonitor = new Listener(spec.socket(QemuCommand.MONITOR_SOCKET))) {
             QemuProcess begun = QemuProcess.start(
@@ -111,6 +119,7 @@ final class RunningQemu {
         state = resources.add(new StateStream(monitor, spec.folder()));
         state.prepare(HostSystem.IS_LINUX);
         features = CpuFeatures.of(monitor);
+        Files.deleteIfExists(keepRegions);
         if (HostSystem.IS_LINUX) {
             watch.take();
         }

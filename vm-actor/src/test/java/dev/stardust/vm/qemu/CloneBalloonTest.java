@@ -72,7 +72,8 @@ class CloneBalloonTest {
         MemoryLayout layout = MemoryLayout.of(SIZE);
         try (GuestMemory guest = GuestMemory.fromBase(base, layout);
                 GuestMemory view = GuestMemory.fromBase(Files.copy(base, dir.resolve("view.mem")), layout)) {
-            BasePages pages = new BasePages(base, view, ProcessHandle.current().pid(), true);
+            BasePages pages = new BasePages(base, view, ProcessHandle.current().pid());
+            pages.configure(SIZE, true);
             guest.putU8(PAGE, 9);
             pages.refresh();
             assertEquals(9, view.getU8(PAGE));
