@@ -254,8 +254,7 @@ final class SendSession {
                     new SourceLog(new SerialLogTimes(Path.of(vm.spec().serialLog())).file()));
         }
         pending = new DirtyBitmap(memory.pages());
-        resources.add(machine::stopDirtyLog);
-        machine.startDirtyLog();
+        resources.add(vm.claimDirtyLog());
         machine.memory().addTouched(pending);
         encoder.untouched(pending.pages() - pending.cardinality());
         disks = resources.add(new SourceDisks(vm.disks()));

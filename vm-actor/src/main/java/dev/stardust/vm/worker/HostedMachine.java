@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.machine.ExtensibleMachine;
 import dev.stardust.hypervisor.machine.Machine;
 import dev.stardust.hypervisor.machine.MachineState;
@@ -26,6 +27,8 @@ public final class HostedMachine {
 
     private final Deque<Supplier<CompletionStage<Void>>> beforeDestroy = new ArrayDeque<>();
     private CompletableFuture<Void> destroyed;
+    private final Object dirtyLogLock = new Object();
+    private DirtyLog dirtyLog;
     private final Map<MemoryBlock, MemoryTransfer> transfers = new ConcurrentHashMap<>();
 
     /** The epoch and tag that the node last set. */
@@ -70,6 +73,17 @@ public final class HostedMachine {
     /** The disks in the order of the spec. */
     public List<BlockBackend> disks() {
         return built.disks();
+    }
+
+    /** Starts an empty dirty page log, and closes the previous one. Blocks. Internal: not part of the supported API. */
+    public DirtyLog claimDirtyLog() {
+        synchronized (dirtyLogLock) {
+            if (dirtyLog != null) {
+                dirtyLog.close();
+            }
+            dirtyLog = new DirtyLog(machineAs(LocalMachine.class));
+            return dirtyLog;
+        }
     }
 
     /** Sets how an added memory block is snapshotted and migrated. */
