@@ -12,8 +12,9 @@ import java.util.List;
  * @param eventGsi the interrupt for the power controller's events
  * @param legacy whether the machine uses the PC interrupt controllers and timer (8259, 8254) and the fixed ACPI
  *     registers ({@link dev.stardust.hypervisor.platform.PmRegisters})
+ * @param hotplug the hardware that can change, or null. If set, it determines the APIC ids and the present vCPUs
  */
-public record AcpiPlatform(int vcpus, int maxVcpus, List<VirtioSlot> virtio, int eventGsi, boolean legacy) {
+public record AcpiPlatform(int vcpus, int maxVcpus, List<VirtioSlot> virtio, int eventGsi, boolean legacy, AcpiHotplug hotplug) {
     /** The maximum number of vCPUs. APIC ids have 8 bits, and the IOAPIC and broadcast use one id each. */
     public static final int MAX_VCPUS = 254;
 
@@ -33,4 +34,12 @@ public record AcpiPlatform(int vcpus, int maxVcpus, List<VirtioSlot> virtio, int
                     + ": the ACPI tables support 1 to " + MAX_VCPUS);
         }
     }
+
+/** Describes a machine with fixed hardware. */
+public AcpiPlatform(int vcpus, int maxVcpus, List<VirtioSlot> virtio, int eventGsi, boolean legacy) { this(vcpus, maxVcpus, virtio, eventGsi, legacy, null); }
+
+AcpiHotplug.Cpu cpu(int index) { return hotplug == null ? new AcpiHotplug.Cpu(index, 0, index < vcpus) : hotplug.cpus().get(index); }
+
+/** Returns whether a device shares its interrupt with another, or may do so later. */
+boolean sharesInterrupt(VirtioSlot slot) { return hotplug != null || virtio.stream().filter(other -> other.gsi() == slot.gsi()).count() > 1; }
 }

@@ -1,5 +1,7 @@
 package dev.stardust.hypervisor.boot;
 
+import static dev.stardust.hypervisor.boot.Aml.local;
+import static dev.stardust.hypervisor.boot.Aml.store;
 import static dev.stardust.hypervisor.boot.Aml.and;
 import static dev.stardust.hypervisor.boot.Aml.byteField;
 import static dev.stardust.hypervisor.boot.Aml.concat;
@@ -34,20 +36,21 @@ final class Dsdt {
     private static final int NOTIFY_PRESSED = 0x80;
 
     /** {@code _STA}: present, enabled, shown, working. */
-    private static final int PRESENT = 0xf;
+    static final int PRESENT = 0xf;
 
-    private static final int ABSENT = 0;
+    static final int ABSENT = 0;
 
     private Dsdt() {}
 
     static byte[] of(AcpiPlatform platform) {
-        List<byte[]> devices = new ArrayList<>(List.of(serial(), powerButton(), events(platform.eventGsi()), panic()));
+        List<byte[]> devices = new ArrayList<>(List.of(serial(), powerButton(), events(platform), panic()));
         for (int i = 0; i < platform.virtio().size(); i++) {
-            devices.add(virtio(i, platform.virtio().get(i)));
+            VirtioSlot slot = platform.virtio().get(i);
+devices.add(virtio(i, slot, platform.sharesInterrupt(slot)));
         }
-        for (int i = 0; i < platform.maxVcpus(); i++) {
+        if (platform.hotplug() == null) { for (int i = 0; i < platform.maxVcpus(); i++) {
             devices.add(processor(i, i < platform.vcpus() ? PRESENT : ABSENT));
-        }
+        } } else { devices.add(HotplugAml.of(platform.hotplug(), platform.virtio().size())); }
         return concat(scope("\\_SB", devices.toArray(byte[][]::new)), powerOff());
     }
 
@@ -64,21 +67,18 @@ final class Dsdt {
     }
 
     /** The generic event device. Its interrupt makes the guest read the pending events from the power controller. */
-    private static byte[] events(int gsi) {
+    private static byte[] events(AcpiPlatform platform) {
+byte[] handler = platform.hotplug() == null ? onPowerButton(path("EVNT")) : concat(store(path("EVNT"), local(0)), onPowerButton(local(0)), when(and(local(0), integer(PowerController.HOTPLUG)), path(HotplugAml.SCAN)));
         return device(
                 "GED",
                 name("_HID", string("ACPI0013")),
                 name("_UID", integer(0)),
-                name("_CRS", resources(edgeInterrupt(gsi))),
+                name("_CRS", resources(edgeInterrupt(platform.eventGsi()))),
                 portRegion("EREG", PowerController.BASE + PowerController.EVENTS, 1),
                 byteField("EREG", "EVNT"),
-                method(
-                        "_EVT",
-                        1,
-                        when(
-                                and(path("EVNT"), integer(PowerController.POWER_BUTTON)),
-                                notifyDevice(POWER_BUTTON, NOTIFY_PRESSED))));
-    }
+                method("_EVT", 1, handler)); }
+
+private static byte[] onPowerButton(byte[] events) { return when(and(events, integer(PowerController.POWER_BUTTON)), notifyDevice(POWER_BUTTON, NOTIFY_PRESSED)); }
 
     private static byte[] panic() {
         return device(
@@ -88,13 +88,13 @@ final class Dsdt {
                 name("_CRS", resources(ports(PanicPort.PORT, 1))));
     }
 
-    private static byte[] virtio(int index, VirtioSlot slot) {
+    static byte[] virtio(int index, VirtioSlot slot, boolean sharesInterrupt) {
         return device(
                 String.format(Locale.ROOT, "V%03X", index),
                 name("_HID", string("LNRO0005")),
                 name("_UID", integer(index)),
                 name("_CCA", integer(1)),
-                name("_CRS", resources(memory32(slot.address(), slot.sizeBytes()), edgeInterrupt(slot.gsi()))));
+                name("_CRS", resources(memory32(slot.address(), slot.sizeBytes()), edgeInterrupt(slot.gsi(), sharesInterrupt))));
     }
 
     private static byte[] processor(int id, int status) {

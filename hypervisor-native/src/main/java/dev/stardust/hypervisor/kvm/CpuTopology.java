@@ -4,12 +4,12 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Writes a vCPU's position in the CPU topology into its CPUID leaves. The topology is one package of single-threaded
- * cores that share the last-level cache, with APIC ids starting at 0. See Intel SDM volume 2, CPUID leaves 1, 4 and
+ * Writes a vCPU's position in the CPU topology into its CPUID leaves. Each package consists of single-threaded
+ * cores that share the last-level cache. The high bits of an APIC id select the package. See Intel SDM volume 2, CPUID leaves 1, 4 and
  * 0xb, and AMD APM volume 3, appendix E.
  *
  * @param id the vCPU's APIC id
- * @param vcpus number of APIC ids
+ * @param vcpus the number of cores in a package
  */
 record CpuTopology(int id, int vcpus) {
     /** Leaf 1 EDX: more than one logical processor in the package. */
@@ -67,7 +67,7 @@ record CpuTopology(int id, int vcpus) {
                                 leaf.eax(), leaf.ebx(), Math.min(vcpus - 1, BYTE_MASK) | (idBits() << 12), leaf.edx())
                         : leaf;
             case 0x8000_001d -> leaf.with(sharers(leaf.eax()), leaf.ebx(), leaf.ecx(), leaf.edx());
-            case 0x8000_001e -> leaf.with(id, id, 0, 0);
+            case 0x8000_001e -> leaf.with(id, id & ((1 << idBits()) - 1), id >> idBits(), 0);
             default -> leaf;
         };
     }

@@ -105,11 +105,10 @@ public final class Cpuid {
     }
 
     /**
-     * Returns these leaves adjusted for one vCPU: with the hypervisor bit, the vCPU's APIC id and a single-package
-     * topology.
+     * Returns these leaves adjusted for one vCPU: with the hypervisor bit, the vCPU's APIC id and the topology.
      *
-     * @param id the vCPU's index, which is also its APIC id
-     * @param vcpus the machine's maximum number of vCPUs
+     * @param id the vCPU's APIC id
+     * @param vcpus the maximum number of vCPUs in a socket
      */
     public Cpuid forVcpu(int id, int vcpus) {
         return new CpuTopology(id, vcpus)

@@ -16,6 +16,7 @@ public final class KvmVm extends KvmFd {
     private static final int READ_ONLY = 2;
     private static final int PIT_WITH_PORT_61 = 1;
     private static final int DATAMATCH = 1;
+private static final int DEASSIGN = 4;
 
     private final int runSize;
     private final int[] msrIndices;
@@ -39,7 +40,7 @@ public final class KvmVm extends KvmFd {
     }
 
     /**
-     * Creates or changes a memory slot.
+     * Creates or changes a memory slot. An empty region deletes the slot.
      *
      * @param region the memory behind the slot; it must stay mapped until the VM is closed
      * @param logDirty whether the kernel tracks the pages that the guest writes
@@ -112,13 +113,18 @@ public final class KvmVm extends KvmFd {
      * @param length the size of the write in bytes
      * @param value the value to match
      */
-    public void addIoeventfd(int eventFd, long address, int length, long value) {
+    public void addIoeventfd(int eventFd, long address, int length, long value) { ioeventfd(eventFd, address, length, value, DATAMATCH); }
+
+/** Undoes {@link #addIoeventfd}. Unlike an irqfd, an ioeventfd stays registered when it is closed. */
+public void removeIoeventfd(int eventFd, long address, int length, long value) { ioeventfd(eventFd, address, length, value, DATAMATCH | DEASSIGN); }
+
+private void ioeventfd(int eventFd, long address, int length, long value, int flags) {
         UnsafeBuffer ioeventfd = struct(KvmStructs.KvmIoeventfd.SIZE);
         ioeventfd.putLong(KvmStructs.KvmIoeventfd.DATAMATCH, value);
         ioeventfd.putLong(KvmStructs.KvmIoeventfd.ADDR, address);
         ioeventfd.putInt(KvmStructs.KvmIoeventfd.LEN, length);
         ioeventfd.putInt(KvmStructs.KvmIoeventfd.FD, eventFd);
-        ioeventfd.putInt(KvmStructs.KvmIoeventfd.FLAGS, DATAMATCH);
+        ioeventfd.putInt(KvmStructs.KvmIoeventfd.FLAGS, flags);
         call(KvmIoctl.KVM_IOEVENTFD, ioeventfd);
     }
 

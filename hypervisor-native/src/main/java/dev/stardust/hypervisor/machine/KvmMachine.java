@@ -39,7 +39,7 @@ public final class KvmMachine implements ExtensibleMachine {
         SpaceWatch space = new SpaceWatch(life::waitsFor);
         hardware = MachineHardware.build(spec, disks, parts, new GuestStopHandler(), this::faulted, space, cores);
         try {
-            vcpus = new VcpuThreads(spec.name(), hardware.vcpus(), hardware.exits());
+            vcpus = hardware.startThreads();
         } catch (RuntimeException | Error e) {
             hardware.close();
             throw e;
@@ -175,7 +175,14 @@ public final class KvmMachine implements ExtensibleMachine {
         life.operate("collect the dirty pages of", () -> hardware.slots().collectDirty(into));
     }
 
-    /** Adds a block to the guest's address space, also while it runs. On success the machine owns the block. */
+    /**
+ * Returns the operations that change this machine's hardware.
+ *
+ * @throws MachineException if the machine's spec has no layout
+ */
+public Hotplug<DevicePart> hotplug() { return new KvmHotplug(life, hardware.hotplug(), this::resumeVcpus); }
+
+/** Adds a block to the guest's address space, also while it runs. On success the machine owns the block. */
     public void addMemory(MemoryBlock block) {
         life.operate("add memory to", () -> hardware.addMemory(block));
     }
@@ -226,7 +233,9 @@ public final class KvmMachine implements ExtensibleMachine {
     }
 
     private void run() {
-        hardware.prepareToRun();
+        hardware.prepareToRun(); resumeVcpus(); }
+
+private void resumeVcpus() {
         vcpus.resume();
         if (!life.running()) {
             vcpus.askToPark(); // The guest stopped on one vCPU before all vCPUs had been resumed.

@@ -1,5 +1,9 @@
 package dev.stardust.hypervisor.machine;
 
+import java.util.Collections;
+import java.util.stream.IntStream;
+import java.util.List;
+import java.util.Map;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.kvm.KvmSystem;
 import dev.stardust.hypervisor.kvm.KvmVm;
@@ -22,10 +26,18 @@ final class MachineCore implements AutoCloseable {
      * The parameters that determine whether two machine cores are interchangeable.
      *
      * @param base the file with the initial RAM content, or null for zeroed RAM
-     */
-    record Shape(int memoryMib, Path base, int vcpus, CpuTemplate cpu) {
+     * @param layout the vCPUs and the headroom, without devices or added memory
+*/
+record Shape(int memoryMib, Path base, MachineLayout layout, CpuTemplate cpu) {
+Shape(int memoryMib, Path base, int vcpus, CpuTemplate cpu) {
+this(memoryMib, base, new MachineLayout(vcpus, IntStream.range(0, vcpus).boxed().toList(), 0, List.of(0), Map.of()), cpu);
+}
+
         static Shape of(MachineSpec spec) {
-            return new Shape(spec.memoryMib(), spec.base(), spec.vcpus(), spec.cpu());
+            MachineLayout full = spec.layout();
+if (full == null) { return new Shape(spec.memoryMib(), spec.base(), spec.vcpus(), spec.cpu()); }
+MachineLayout bare = new MachineLayout(full.maxCpus(), full.cpus(), full.headroomMib(), Collections.nCopies(full.sockets(), 0), Map.of());
+return new Shape(spec.memoryMib(), spec.base(), bare, spec.cpu());
         }
     }
 
@@ -45,8 +57,8 @@ final class MachineCore implements AutoCloseable {
         vm.setTssAddress(TSS_ADDRESS, IDENTITY_MAP_ADDRESS);
         slots = new MemorySlots(vm, memory);
         vm.createIrqchip();
-        cpus = new MachineCpus(vm, shape.vcpus(), shape.cpu(), kvm.supportedCpuid());
-        cpus.initAsFirmware();
+        cpus = new MachineCpus(vm, shape.layout(), shape.cpu(), kvm.supportedCpuid());
+        
     }
 
     /**
@@ -65,7 +77,7 @@ final class MachineCore implements AutoCloseable {
     }
 
     private static GuestMemory openMemory(Shape shape) {
-        MemoryLayout layout = MemoryLayout.of((long) shape.memoryMib() << 20);
+        MemoryLayout layout = MemoryLayout.of((long) shape.memoryMib() << 20).withHotplug(shape.layout().regionAddress(shape.memoryMib(), 0), (long) shape.layout().totalHeadroomMib() << 20);
         try {
             return shape.base() == null ? GuestMemory.create(layout) : GuestMemory.fromBase(shape.base(), layout);
         } catch (IOException e) {

@@ -1,5 +1,9 @@
 package dev.stardust.hypervisor.machine;
 
+import java.util.HashMap;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.kvm.Cpuid;
 import dev.stardust.hypervisor.kvm.KvmException;
@@ -28,24 +32,51 @@ final class MachineCpus {
     private static final int DELIVER_EXTINT = 0x700;
     private static final int DELIVER_NMI = 0x400;
 
+    private final KvmVm vm;
+    private final MachineLayout topology;
     private final Cpuid host;
-    private final List<KvmVcpu> vcpus = new ArrayList<>();
-    private final List<Cpuid> cpuids = new ArrayList<>();
 
-    /** Creates the vCPUs. They are closed with the VM. */
-    MachineCpus(KvmVm vm, int count, CpuTemplate template, Cpuid host) {
+    /** The present vCPUs by index. */
+    private final SortedMap<Integer, KvmVcpu> vcpus = new TreeMap<>();
+
+    /** KVM cannot destroy a vCPU, so a removed one is kept until it is added again. */
+    private final Map<Integer, KvmVcpu> removed = new HashMap<>();
+
+    private final Map<Integer, Cpuid> cpuids = new HashMap<>();
+    private int restoredTscKhz;
+
+    /** Creates the present vCPUs. They are closed with the VM. */
+    MachineCpus(KvmVm vm, MachineLayout topology, CpuTemplate template, Cpuid host) {
+        this.vm = vm;
+        this.topology = topology;
         this.host = host;
         Cpuid offered = template.applyTo(host);
-        for (int id = 0; id < count; id++) {
-            KvmVcpu vcpu = vm.createVcpu(id);
-            Cpuid own = offered.forVcpu(id, count);
-            vcpu.setCpuid(own);
-            vcpus.add(vcpu);
-            cpuids.add(own);
-        }
+        topology.cpus().forEach(id -> vcpus.put(id, create(id, offered)));
     }
 
-    List<KvmVcpu> all() {
+    private KvmVcpu create(int id, Cpuid offered) {
+        KvmVcpu vcpu = vm.createVcpu(topology.apicId(id));
+        Cpuid own = offered.forVcpu(topology.apicId(id), topology.coresPerSocket());
+        vcpu.setCpuid(own);
+        cpuids.put(id, own);
+        vcpu.keepTscKhz(restoredTscKhz);
+        initAsFirmware(vcpu);
+        return vcpu;
+    }
+
+    /** Adds a vCPU with the features of vCPU 0, which may have booted on another host. */
+    KvmVcpu add(int id) {
+        KvmVcpu vcpu = removed.containsKey(id) ? removed.remove(id) : create(id, cpuids.get(0));
+        vcpus.put(id, vcpu);
+        return vcpu;
+    }
+
+    /** Removes a vCPU whose thread has exited. */
+    void remove(int id) {
+        removed.put(id, vcpus.remove(id));
+    }
+
+    SortedMap<Integer, KvmVcpu> all() {
         return vcpus;
     }
 
@@ -62,25 +93,24 @@ final class MachineCpus {
         return vcpus.get(0);
     }
 
-    /** Initializes the vCPUs as firmware would. The local APICs get legacy interrupts on LINT0 and NMIs on LINT1. */
-    void initAsFirmware() {
+    /** Initializes a vCPU as firmware would. Its local APIC gets legacy interrupts on LINT0 and NMIs on LINT1. */
+    private static void initAsFirmware(KvmVcpu vcpu) {
         UnsafeBuffer state = new UnsafeBuffer(ByteBuffer.allocateDirect(KvmLapicState.SIZE));
-        for (KvmVcpu vcpu : vcpus) {
+        
             vcpu.get(KvmIoctl.KVM_GET_LAPIC, state);
             state.putInt(KvmLapicState.REGS + LVT_LINT0, DELIVER_EXTINT, ByteOrder.LITTLE_ENDIAN);
             state.putInt(KvmLapicState.REGS + LVT_LINT1, DELIVER_NMI, ByteOrder.LITTLE_ENDIAN);
             vcpu.set(KvmIoctl.KVM_SET_LAPIC, state);
             vcpu.setFirmwareMsrs();
-        }
     }
 
     /** Notifies the guest that it was paused. Call this before resuming a paused or restored machine. */
     void notifyPaused() {
-        vcpus.forEach(KvmVcpu::tellPaused);
+        vcpus.values().forEach(KvmVcpu::tellPaused);
     }
 
     void save(StateWriter out) {
-        for (int id = 0; id < vcpus.size(); id++) {
+        for (int id : vcpus.keySet()) {
             MachineStates.saveVcpu(vcpus.get(id), id, cpuids.get(id), out);
         }
     }
@@ -91,22 +121,22 @@ final class MachineCpus {
      * @throws MachineException if this host's CPU lacks one of their features
      */
     void restoreCpuids(StateReader in) {
-        for (int id = 0; id < vcpus.size(); id++) {
+        for (int id : vcpus.keySet()) {
             Cpuid saved = MachineStates.cpuid(in, id, host);
             vcpus.get(id).setCpuid(saved);
-            cpuids.set(id, saved);
+            cpuids.put(id, saved);
         }
     }
 
     void restore(StateReader in) {
-        int khz = MachineStates.tscKhz(in);
-        if (!vcpus.stream().allMatch(vcpu -> vcpu.keepTscKhz(khz))) {
+        int khz = MachineStates.tscKhz(in); restoredTscKhz = khz;
+        if (!vcpus.values().stream().allMatch(vcpu -> vcpu.keepTscKhz(khz))) {
             LOG.warn(
                     "this host cannot run the guest's time stamp counter (TSC) at its saved frequency of {}"
                             + " kHz. The guest's clock stays correct only if it uses kvm-clock",
                     khz);
         }
-        for (int id = 0; id < vcpus.size(); id++) {
+        for (int id : vcpus.keySet()) {
             MachineStates.restoreVcpu(vcpus.get(id), id, in);
         }
     }

@@ -11,4 +11,6 @@ public final class MachineException extends RuntimeException {
     public MachineException(String message, Throwable cause) {
         super(message, cause);
     }
+
+static void require(boolean ok, String otherwise) { if (!ok) { throw new MachineException(otherwise); } }
 }

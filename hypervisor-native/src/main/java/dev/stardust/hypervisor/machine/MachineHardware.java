@@ -1,5 +1,7 @@
 package dev.stardust.hypervisor.machine;
 
+import dev.stardust.hypervisor.platform.HotplugController;
+import dev.stardust.hypervisor.memory.MemoryRegion;
 import dev.stardust.hypervisor.boot.AcpiPlatform;
 import dev.stardust.hypervisor.boot.AcpiPlatform.VirtioSlot;
 import dev.stardust.hypervisor.boot.AcpiTables;
@@ -31,6 +33,7 @@ import dev.stardust.hypervisor.virtio.blk.BlockSettings;
 import dev.stardust.hypervisor.virtio.blk.SpaceWatch;
 import dev.stardust.hypervisor.virtio.scsi.ScsiDevice;
 import java.util.ArrayList;
+import static dev.stardust.hypervisor.machine.MachineException.require;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.function.BiConsumer;
@@ -55,7 +58,7 @@ final class MachineHardware implements AutoCloseable {
     private static final int EVENT_GSI = 23;
 
     private final Resources resources;
-    private final PlatformState platform;
+    private final MachineSpec spec;
     private final GuestMemory memory;
     private final KvmVm vm;
     private final Bus ports = new Bus("port bus");
@@ -64,7 +67,10 @@ final class MachineHardware implements AutoCloseable {
     private final PowerController power;
     private final ExitDispatcher exits;
     private final MachineDevices devices;
-    private final List<BlockBackend> backends;
+    private final VcpuThreads threads;
+
+/** Null if the machine has no layout. */
+private final HotplugHardware hotplug;
 
     /** The slots of each memory block, in order. */
     private final List<MemorySlots> slots = new ArrayList<>();
@@ -82,7 +88,7 @@ final class MachineHardware implements AutoCloseable {
             Function<MachineCore.Shape, MachineCore> cores,
             Resources resources) {
         this.resources = resources;
-        this.backends = List.copyOf(backends);
+        this.spec = spec;
         SerialLog log = resources.add(new SerialLog(spec.serialLog()));
         bios = BiosHardware.of(spec, resources);
         MachineCore core = resources.add(cores.apply(MachineCore.Shape.of(spec)));
@@ -102,13 +108,15 @@ final class MachineHardware implements AutoCloseable {
         power = new PowerController(vm.irqLine(EVENT_GSI)::set, exits::powerOff, exits::reset);
         ports.add(PowerController.BASE, PowerController.PORTS, power);
         ports.add(PanicPort.PORT, 1, new PanicPort(exits::panic));
-        devices = new MachineDevices(faults, memory, vm, mmio, resources);
-        plugDisks(spec, space);
-        for (DevicePart part : parts) {
-            devices.plug(part.name(), part.device(), QueueWorkers.take());
-        }
-        platform = new PlatformState(
-                spec.memoryMib(), spec.vcpus(), devices.slots().size());
+threads = new VcpuThreads(spec.name(), exits);
+devices = resources.add(new MachineDevices(spec, core, mmio, faults, space));
+for (int i = 0; i < backends.size(); i++) {
+MachineSpec.Disk disk = spec.disks().get(i);
+devices.plugDisk(slotFor(disk.serial()), disk, backends.get(i));
+}
+for (DevicePart part : parts) { devices.plug(slotFor(part.name()), part); }
+hotplug = spec.layout() == null ? null : new HotplugHardware(spec, core, threads, devices, power);
+if (hotplug != null) { ports.add(HotplugController.BASE, HotplugController.PORTS, hotplug.controller()); }
         if (spec.boot() != null) {
             boot(spec);
         }
@@ -130,16 +138,8 @@ final class MachineHardware implements AutoCloseable {
         }
     }
 
-    private void plugDisks(MachineSpec spec, SpaceWatch space) {
-        if (backends.isEmpty()) {
-            return;
-        }
-        QueueWorker worker = QueueWorkers.take();
-        for (int i = 0; i < backends.size(); i++) {
-            MachineSpec.Disk disk = spec.disks().get(i);
-            BlockSettings settings = new BlockSettings(disk.serial(), disk.readOnly(), spec.vcpus(), disk.limit());
-            devices.plug("disk " + i, new BlockDevice(backends.get(i), settings, space), worker);
-        }
+    private int slotFor(String device) {
+        return spec.layout() == null ? MachineDevices.FIXED : spec.layout().slots().getOrDefault(device, MachineDevices.FIXED);
     }
 
     static MachineHardware build(
@@ -168,19 +168,14 @@ final class MachineHardware implements AutoCloseable {
         require(
                 spec.vcpus() >= 1 && spec.vcpus() <= MAX_VCPUS,
                 "the number of vCPUs must be 1 to " + MAX_VCPUS + ", not " + spec.vcpus());
-        require(
+        require(spec.layout() == null || spec.layout().maxCpus() <= MAX_VCPUS, "maxCpus must be at most " + MAX_VCPUS);
+require(
                 spec.disks().size() == disks.size(),
                 spec.disks().size() + " disks are specified, but " + disks.size() + " disk backends were provided");
     }
 
-    private static void require(boolean ok, String otherwise) {
-        if (!ok) {
-            throw new MachineException(otherwise);
-        }
-    }
-
     private void boot(MachineSpec spec) {
-        AcpiPlatform acpi = new AcpiPlatform(spec.vcpus(), spec.vcpus(), devices.slots(), EVENT_GSI, bios != null);
+        AcpiPlatform acpi = new AcpiPlatform(cpus.all().size(), hotplug == null ? spec.vcpus() : spec.layout().maxCpus(), devices.slots(), EVENT_GSI, bios != null, hotplug == null ? null : hotplug.acpi());
         long rsdp = 0;
         if (bios == null) {
             rsdp = AcpiTables.write(memory, acpi);
@@ -216,13 +211,15 @@ final class MachineHardware implements AutoCloseable {
         return memory;
     }
 
-    List<KvmVcpu> vcpus() {
-        return cpus.all();
-    }
+    /** Starts a parked thread for each vCPU. If one fails to start, the others are stopped. */
+VcpuThreads startThreads() {
+try { cpus.all().forEach(threads::add); return threads; } catch (RuntimeException | Error e) { threads.end(); throw e; }
+}
 
-    ExitDispatcher exits() {
-        return exits;
-    }
+HotplugHardware hotplug() {
+require(hotplug != null, "machine " + spec.name() + " was started without hotplug support. Restart it");
+return hotplug;
+}
 
     MemorySlots slots() {
         return slots.get(0);
@@ -238,6 +235,10 @@ final class MachineHardware implements AutoCloseable {
     }
 
     void addMemory(MemoryBlock block) {
+if (memory.plugged() != null) {
+MemoryRegion reserved = memory.plugged().region();
+require(block.guestAddress() >= reserved.end() || block.guestAddress() + block.sizeBytes() <= reserved.guestAddress(), "the block overlaps the virtio-mem regions");
+}
         slots.add(slots.get(slots.size() - 1).followedBy(block));
         memory.add(block);
     }
@@ -275,11 +276,14 @@ final class MachineHardware implements AutoCloseable {
         serial.flush();
     }
 
-    MachineState save() {
+    private PlatformState platform() { return new PlatformState(spec.memoryMib(), spec.vcpus(), devices.slots().size()); }
+
+MachineState save() {
         if (bios != null) {
             throw new MachineException("saving the state of a VM that booted from a BIOS is not supported");
         }
-        StateWriter out = new StateWriter().add(StateSection.PLATFORM, 0, platform.toBytes());
+        StateWriter out = new StateWriter().add(StateSection.PLATFORM, 0, platform().toBytes());
+if (hotplug != null) { hotplug.save(out); }
         MachineStates.saveVm(vm, cpus.tscKhz(), out);
         cpus.save(out);
         devices.save(out);
@@ -290,11 +294,13 @@ final class MachineHardware implements AutoCloseable {
     void restore(MachineState state) {
         StateReader in = new StateReader(state);
         PlatformState saved = PlatformState.read(in.section(StateSection.PLATFORM, 0));
-        if (!saved.equals(platform)) {
+        PlatformState platform = platform();
+if (!saved.equals(platform)) {
             throw new MachineException(
                     "the saved machine state is for a machine with " + saved + ", but this machine has " + platform);
         }
-        cpus.restoreCpuids(in);
+        if (hotplug == null) { require(!in.has(StateSection.HOTPLUG), "the saved machine state is for a machine with hotplug support, but this machine has none"); } else { hotplug.restore(in); }
+cpus.restoreCpuids(in);
         MachineStates.restoreVm(vm, in);
         cpus.restore(in);
         devices.restore(in);
@@ -307,7 +313,7 @@ final class MachineHardware implements AutoCloseable {
     public void close() {
         pauseDevices();
         Resources all = new Resources();
-        for (BlockBackend backend : backends) {
+        for (BlockBackend backend : devices.backends()) {
             all.add(backend);
             all.add(backend::flush);
         }

@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.machine;
 
+import java.util.concurrent.Semaphore;
 import dev.stardust.hypervisor.kvm.KvmVcpu;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -47,7 +48,14 @@ final class VcpuThread {
     private final Thread thread;
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
-    private volatile Command command = Command.PARK;
+    
+/** Held by the thread during KVM_RUN. */
+private final Semaphore inGuest = new Semaphore(1);
+
+/** Passed on the way to {@link #inGuest}, so that the thread cannot overtake a caller of {@link #block}. */
+private final Semaphore turnstile = new Semaphore(1);
+
+private volatile Command command = Command.PARK;
     private boolean parked = true;
     private int tid;
     private final AtomicLong exits = new AtomicLong();
@@ -110,7 +118,19 @@ final class VcpuThread {
         }
     }
 
-    /** Asks the thread to exit and returns immediately. */
+    /**
+ * Keeps the thread out of KVM_RUN until {@link #unblock}. Unlike parking, this does not wait for the exit handler, so the caller may hold a device's lock.
+ */
+void block() {
+turnstile.acquireUninterruptibly();
+lock.lock();
+try { kick(); } finally { lock.unlock(); }
+inGuest.acquireUninterruptibly();
+}
+
+void unblock() { inGuest.release(); turnstile.release(); }
+
+/** Asks the thread to exit and returns immediately. */
     void askToEnd() {
         sendCommand(Command.END);
     }
@@ -143,17 +163,16 @@ final class VcpuThread {
                 changed.signalAll();
                 return;
             }
-            vcpu.requestExit();
-            if (!parked) {
-                KickSignal.send(tid);
-            }
+            kick();
             changed.signalAll();
         } finally {
             lock.unlock();
         }
     }
 
-    private void main() {
+    private void kick() { vcpu.requestExit(); if (!parked) { KickSignal.send(tid); } }
+
+private void main() {
         tid = KickSignal.currentThread();
         while (awaitRun()) {
             try {
@@ -188,7 +207,7 @@ final class VcpuThread {
 
     private void runUntilParked() {
         while (command == Command.RUN) {
-            if (!vcpu.run()) {
+            if (!enterGuest()) {
                 clearStaleExitRequest();
             } else if (!handleExit()) {
                 parkMyself();
@@ -197,7 +216,14 @@ final class VcpuThread {
         completePendingIo();
     }
 
-    private boolean handleExit() {
+    private boolean enterGuest() {
+turnstile.acquireUninterruptibly();
+inGuest.acquireUninterruptibly();
+turnstile.release();
+try { return vcpu.run(); } finally { inGuest.release(); }
+}
+
+private boolean handleExit() {
         exits.lazySet(exits.getPlain() + 1); // Only this thread writes the counter.
         return handler.handle(vcpu);
     }
@@ -208,13 +234,13 @@ final class VcpuThread {
      */
     private void completePendingIo() {
         vcpu.requestExit();
-        while (vcpu.run()) {
+        while (enterGuest()) {
             handleExit();
         }
     }
 
     /**
-     * Clears the exit request of a PARK that was replaced by RUN before this thread saw it. Otherwise the vCPU could
+     * Clears the exit request of {@link #block}, or of a PARK that was replaced by RUN before this thread saw it. Otherwise the vCPU could
      * not enter the guest.
      */
     private void clearStaleExitRequest() {

@@ -1,5 +1,10 @@
 package dev.stardust.hypervisor.machine;
 
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
+import java.util.Collection;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.Map;
 import dev.stardust.hypervisor.kvm.KvmVcpu;
 import java.util.ArrayList;
 import java.util.List;
@@ -8,17 +13,39 @@ import java.util.List;
  * Controls all vCPU threads of a machine together. Each command is sent to all threads before waiting for any of them.
  */
 final class VcpuThreads {
-    private final List<VcpuThread> threads = new ArrayList<>();
+    private final String machine;
+    private final VcpuThread.ExitHandler handler;
+    private final Map<Integer, VcpuThread> byId = new ConcurrentHashMap<>();
+    private final Collection<VcpuThread> threads = byId.values();
+    private final AtomicLong exitsOfRemoved = new AtomicLong();
 
-    /** Starts a parked thread for each vCPU. If one fails to start, the others are stopped. */
-    VcpuThreads(String machine, List<KvmVcpu> vcpus, VcpuThread.ExitHandler handler) {
+    VcpuThreads(String machine, VcpuThread.ExitHandler handler) {
+        this.machine = machine;
+        this.handler = handler;
+    }
+
+    /** Starts a parked thread for a vCPU. */
+    synchronized void add(int id, KvmVcpu vcpu) {
+        byId.put(id, new VcpuThread(machine, id, vcpu, handler));
+    }
+
+    /** Stops the thread of a vCPU and waits for it to exit. */
+    void remove(int id) {
+        VcpuThread thread = byId.get(id);
+        thread.askToEnd();
+        thread.awaitEnd();
+        byId.remove(id);
+        exitsOfRemoved.addAndGet(thread.exits());
+    }
+
+    /** Runs a task while no vCPU executes guest code, and returns its result. */
+    synchronized boolean outsideGuest(BooleanSupplier task) {
+        List<VcpuThread> all = List.copyOf(threads);
+        all.forEach(VcpuThread::block);
         try {
-            for (int id = 0; id < vcpus.size(); id++) {
-                threads.add(new VcpuThread(machine, id, vcpus.get(id), handler));
-            }
-        } catch (RuntimeException | Error e) {
-            end();
-            throw e;
+            return task.getAsBoolean();
+        } finally {
+            all.forEach(VcpuThread::unblock);
         }
     }
 
@@ -49,6 +76,6 @@ final class VcpuThreads {
 
     /** Returns the total number of VM exits to user space. */
     long exits() {
-        return threads.stream().mapToLong(VcpuThread::exits).sum();
+        return exitsOfRemoved.get() + threads.stream().mapToLong(VcpuThread::exits).sum();
     }
 }

@@ -158,7 +158,23 @@ public final class GuestMemory implements AutoCloseable {
         arrival = bringer;
     }
 
-    /** Returns all blocks, starting with the boot RAM. */
+    /** Returns whether the base is still being loaded lazily. No memory can be freed until it is complete. */
+public boolean isLoading() { return arrival != null && !arrival.isWhole(); }
+
+/** Returns the state of the virtio-mem regions, or null if there are none. */
+public PluggedBlocks plugged() { return ram.plugged; }
+
+/** Makes whole blocks of the virtio-mem regions inaccessible to devices, and returns them to the host. */
+public void unplug(long guestAddress, long bytes) {
+long at = checkedAddress(guestAddress, bytes) - address;
+ram.plugged.set(guestAddress, bytes, false);
+if (!ram.discard(at, bytes)) {
+ram.backing.release(at, bytes);
+ram.deviceDirty().setBytes(at, bytes);
+}
+}
+
+/** Returns all blocks, starting with the boot RAM. */
     public List<MemoryBlock> blocks() {
         return List.of(blocks);
     }
@@ -250,7 +266,7 @@ public final class GuestMemory implements AutoCloseable {
         long bytes = ((at + length) & pageMask) - from;
         // While RAM is still loading lazily, a part mapped later would overwrite what the guest has written there
         // since.
-        if (bytes <= 0 || (arrival != null && !arrival.isWhole())) {
+        if (bytes <= 0 || isLoading()) {
             return 0;
         }
         if (needsZeros) {

@@ -20,6 +20,9 @@ public final class MemoryBlock implements AutoCloseable {
     final MemoryRegion[] regions;
     volatile Backing backing;
 
+/** Null if the block has no virtio-mem regions. */
+final PluggedBlocks plugged;
+
     private final Kind kind;
     private final DirtyBitmap deviceDirty;
 
@@ -28,6 +31,8 @@ public final class MemoryBlock implements AutoCloseable {
         this.mapping = mapping;
         this.backing = backing;
         this.regions = regions;
+MemoryRegion last = regions[regions.length - 1];
+plugged = last.kind() == MemoryRegion.Kind.HOTPLUG ? new PluggedBlocks(last) : null;
         deviceDirty = DirtyBitmap.forBytes(sizeBytes());
     }
 
@@ -115,10 +120,10 @@ public final class MemoryBlock implements AutoCloseable {
         return freed;
     }
 
-    /** Returns the host address of a guest range, or 0 if the range is not within one region of this block. */
+    /** Returns the host address of a guest range, or 0 if it is unplugged or not within one region of this block. */
     long translate(long guestAddress, long length) {
         for (MemoryRegion region : regions) {
-            if (region.contains(guestAddress, length)) {
+            if (region.contains(guestAddress, length) && (region.kind() != MemoryRegion.Kind.HOTPLUG || plugged.bytesIn(guestAddress, length) == length)) {
                 return region.address() + (guestAddress - region.guestAddress());
             }
         }

@@ -13,7 +13,7 @@ import org.agrona.concurrent.UnsafeBuffer;
  *   +0  sleep control: sleep type in bits 2 to 4, bit 5 enters it; S5 powers off
  *   +1  sleep status: reads 0
  *   +2  reset: value 1 resets
- *   +3  events: a read gives those pending and clears them; bit 0 power button
+ *   +3  events: a read gives those pending and clears them; bit 0 power button, bit 1 hotplug
  * </pre>
  */
 public final class PowerController implements BusDevice {
@@ -36,6 +36,9 @@ public final class PowerController implements BusDevice {
 
     /** The event bit for a power button press. */
     public static final int POWER_BUTTON = 1;
+
+/** The event bit for a change in the {@link HotplugController}. */
+public static final int HOTPLUG = 2;
 
     /** The size of the state that {@link #save} returns. */
     public static final int STATE_SIZE = Integer.BYTES;
@@ -95,7 +98,10 @@ public final class PowerController implements BusDevice {
         pulseInterrupt();
     }
 
-    /** Raises a new edge each time, because an edge is lost if the guest is not listening yet. */
+    /** Asks the guest to read the {@link HotplugController}. From any thread. */
+public void signalHotplug() { pending.getAndUpdate(events -> events | HOTPLUG); pulseInterrupt(); }
+
+/** Raises a new edge each time, because an edge is lost if the guest is not listening yet. */
     private void pulseInterrupt() {
         line.set(true);
         line.set(false);
@@ -115,7 +121,7 @@ public final class PowerController implements BusDevice {
      */
     public void restore(DirectBuffer state) {
         int events = state.capacity() == STATE_SIZE ? state.getInt(0, ByteOrder.LITTLE_ENDIAN) : -1;
-        if ((events & ~POWER_BUTTON) != 0) {
+        if ((events & ~(POWER_BUTTON | HOTPLUG)) != 0) {
             throw new IllegalArgumentException("power controller: the saved state is not valid");
         }
         pending.set(events);

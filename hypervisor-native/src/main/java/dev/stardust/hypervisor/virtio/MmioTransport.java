@@ -137,7 +137,10 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
         return status.has(NEEDS_RESET);
     }
 
-    /** Returns the number of protocol violations by the driver. */
+    /** Returns whether a driver uses the device or is setting it up. */
+boolean hasDriver() { return (status.get() & (MmioRegisters.DRIVER | DRIVER_OK)) != 0 && !status.has(FAILED); }
+
+/** Returns the number of protocol violations by the driver. */
     public long faults() {
         return faultCount.get();
     }
