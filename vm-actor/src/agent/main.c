@@ -6,6 +6,7 @@
 #include "children.h"
 #include "cmdline.h"
 #include "console.h"
+#include "gc/gc.h"
 #include "hold.h"
 #include "host.h"
 #include "network.h"
@@ -138,6 +139,9 @@ int main(int count, char **arguments) {
     }
     if (count == 3 && (strcmp(arguments[1], "--pack") == 0 || strcmp(arguments[1], "--pack-followed") == 0)) {
         return pack(arguments[2], strcmp(arguments[1], "--pack-followed") == 0);
+    }
+    if (count == 4 && strcmp(arguments[1], "--gc") == 0) {
+        return gc_command(arguments[2], arguments[3]);
     }
     if (count == 3 && strcmp(arguments[1], "--unpack") == 0) {
         return unpack(arguments[2]);

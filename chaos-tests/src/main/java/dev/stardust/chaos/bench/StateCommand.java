@@ -48,7 +48,8 @@ final class StateCommand implements Callable<Integer> {
         SAVES,
         STARTS,
         BOOTS,
-        LARGE
+        LARGE,
+        GC
     }
 
     @Option(
@@ -61,7 +62,7 @@ final class StateCommand implements Callable<Integer> {
             names = "--parts",
             paramLabel = "PART",
             split = ",",
-            description = "Run only these parts, separated by commas: saves, starts, boots, large (default: all).")
+            description = "Run only these parts, separated by commas: saves, starts, boots, large, gc (default: all).")
     private List<Part> parts = List.of(Part.values());
 
     @Override
@@ -97,6 +98,9 @@ final class StateCommand implements Callable<Integer> {
             }
             if (parts.contains(Part.LARGE)) {
                 report.add(new LargeCloneBench(cluster, type).measure(rounds));
+            }
+            if (parts.contains(Part.GC)) {
+                report.add(new GcBench(teardown).measure());
             }
         }
         report.write(Report.home());

@@ -26,7 +26,7 @@ final class HelpLayout {
     private record Group(String heading, String names) {}
 
     private static final List<Group> COMMAND_GROUPS = List.of(
-            new Group("Run VMs", "run exec attach console cp stop start restart kill wait rm balloon"),
+            new Group("Run VMs", "run exec attach console cp stop start restart kill wait rm balloon gc"),
             new Group("Observe VMs", "ps inspect logs port top stats events explain"),
             new Group("Save and copy VMs", "snapshot clone reset memory base pack bundle"),
             new Group("Manage images and storage", "image kernel secure-boot volume files prune"),

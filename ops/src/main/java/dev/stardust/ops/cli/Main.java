@@ -206,6 +206,7 @@ public final class Main {
         all.put("cp", CopyCommand.class);
         all.put("balloon", BalloonCommand.class);
         all.put("memory", MemoryCommand.class);
+        all.put("gc", GcCommand.class);
         all.put("stop", LifecycleCommands.Stop.class);
         all.put("start", LifecycleCommands.Start.class);
         all.put("restart", LifecycleCommands.Restart.class);

@@ -16,6 +16,7 @@ import dev.stardust.vm.actor.BaseSaver;
 import dev.stardust.vm.actor.ConsolePart;
 import dev.stardust.vm.actor.CopyPart;
 import dev.stardust.vm.actor.DeviceReports;
+import dev.stardust.vm.actor.GcRequest;
 import dev.stardust.vm.actor.GuestPart;
 import dev.stardust.vm.actor.GuestRequest;
 import dev.stardust.vm.actor.HostActor;
@@ -57,6 +58,8 @@ final class NodeWireTypes {
                 .register("host.set-balloon", 1, HostActor.SetBalloon.class)
                 .register("host.memory-request", 1, MemoryRequest.class)
                 .register("host.memory-response", 1, MemoryRequest.Response.class)
+                .register("host.gc-request", 1, GcRequest.class)
+                .register("host.gc-response", 1, GcRequest.Response.class)
                 .register("host.save-base", 1, HostActor.SaveBase.class)
                 .register("host.base-saved", 1, BaseSaver.Saved.class)
                 .register("host.vm-reply", 1, VmReply.class)

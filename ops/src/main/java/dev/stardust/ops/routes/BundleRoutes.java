@@ -24,6 +24,7 @@ import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.actor.GcRequest;
 import dev.stardust.vm.bundle.BundleContents;
 import dev.stardust.vm.bundle.BundleFile;
 import dev.stardust.vm.bundle.BundleIntake;
@@ -38,6 +39,7 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.spec.GcPolicy;
 import dev.stardust.vm.spec.Keeping;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -108,8 +110,14 @@ final class BundleRoutes {
                             new BootFileStore(settings.name(), member.chunks().tier()).stored(vm))
                     .thenCompose(stored -> snapshot != null
                             ? contents(request, stored, snapshot.made())
-                            : packNow(request, picture, stored));
+                            : collectGarbage(request, picture)
+                                    .thenCompose(collected -> packNow(request, picture, stored)));
         });
+    }
+
+    private CompletionStage<Void> collectGarbage(Bundles.Pack request, Picture picture) {
+        return GcRequest.beforeSave(
+                GcPolicy.PACK, node.get().hostDesk(), picture, request.of(), !Boolean.FALSE.equals(request.memory()));
     }
 
     private CompletionStage<Contents> packNow(Bundles.Pack request, Picture picture, ResolvedSpec now) {

@@ -29,6 +29,7 @@ public final class MemberRoutes {
         VmRoutes vms = new VmRoutes(node);
         vms.addTo(routes);
         new MemoryRoutes(node, vms).addTo(routes);
+        new GuestGcRoutes(node).addTo(routes);
         DeploymentRoutes deployments = new DeploymentRoutes(node, vms);
         deployments.addTo(routes);
         VmRestorer restorer = new VmRestorer(node, deployments::start, vms::reboot);

@@ -3,6 +3,7 @@ package dev.stardust.ops.routes;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.GuestGc;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Memories;
@@ -32,6 +33,8 @@ final class RequestDescriptions {
             Map.entry(Deployments.ROLL_BACK, "roll deployment %s back"),
             Map.entry(Deployments.QUOTA, "set or show the quota of deployment %s"),
             Map.entry(Deployments.REMOVE, "remove deployment %s"),
+            Map.entry(GuestGc.INIT, "prepare VM %s for garbage collection"),
+            Map.entry(GuestGc.COLLECT, "collect garbage in VM %s"),
             Map.entry(Guests.BEGIN, "run a command in VM %s, or attach to it"),
             Map.entry(Guests.SIGNAL, "send a signal to VM %s"),
             Map.entry(Guests.COPY, "copy a file to or from VM %s"),

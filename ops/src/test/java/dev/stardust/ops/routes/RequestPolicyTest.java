@@ -7,6 +7,7 @@ import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.GuestGc;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Memories;
@@ -39,6 +40,7 @@ class RequestPolicyTest {
                 Deployments.class,
                 Guests.class,
                 Images.class,
+                GuestGc.class,
                 Memories.class,
                 Nodes.class,
                 SecureBoot.class,

@@ -135,6 +135,9 @@ public final class DeploymentPlan {
         plan.revision = plan.addsRevision() ? plan.previous + 1 : plan.previous;
         plan.steps.replaceAll(step -> new Step(step.change(), plan.numbered(step), step.before(), step.place()));
         plan.requireQuota();
+        if (wanted.stream().anyMatch(vm -> vm.ruled().gc() != null)) {
+            picture.requireLevel(HostEntry.HOTPLUG_LEVEL);
+        }
         if (options.update() != null || wanted.stream().anyMatch(DeploymentPlan::hasPolicies)) {
             picture.requireUpgraded();
         }

@@ -10,6 +10,7 @@ import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.Terms;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.vm.actor.GcRequest;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.Catalog;
@@ -19,6 +20,7 @@ import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.GcPolicy;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -41,6 +43,9 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
         implements SchedulerRequest, ClusterMessage {
     /** The lifetime of a reservation. It expires if the migration is not recorded within this time. */
     static final long RESERVATION_TTL_MS = 60_000;
+
+    /** A garbage collection in the guest must leave time to start the migration before the reservation expires. */
+    private static final int MAX_GC_S = 40;
 
     private static final Duration BEGIN_TIMEOUT = Duration.ofSeconds(10);
 
@@ -101,7 +106,8 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                 Set.of(name),
                 List.of(),
                 new Change<>(List.of(picture.unchanged(Kind.PLACEMENTS, name)), book, null),
-                (catalog, hosts, progress) -> begin(catalog, hosts, vm, picture.find(Kind.ARRIVALS, name)));
+                (catalog, hosts, progress) -> GcRequest.before(GcPolicy.MIGRATION, hosts, picture, name, MAX_GC_S)
+                        .thenCompose(collected -> begin(catalog, hosts, vm, picture.find(Kind.ARRIVALS, name))));
     }
 
     /** Returns the operations that reserve memory for a VM on another host for a limited time. */

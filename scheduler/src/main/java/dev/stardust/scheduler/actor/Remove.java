@@ -135,6 +135,7 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
                         Kind.BOOKINGS,
                         Kind.GUARDS,
                         Kind.ARRIVALS,
+                        Kind.GC_STATS,
                         Kind.MEMORIES)
                 .map(kind -> kind.delete(vm))
                 .toList();

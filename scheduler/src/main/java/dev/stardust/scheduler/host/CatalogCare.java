@@ -9,6 +9,7 @@ import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.GcStats;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
@@ -107,5 +108,16 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
         // The VM was not necessarily removed: it may have migrated away, or its incoming migration may have failed.
         String state = vm.state().equals(VmState.GONE.label()) ? "no longer on this host" : vm.state();
         events.addForVm(vm.name(), vm.id(), state + (vm.reason().isEmpty() ? "" : ": " + vm.reason()));
+    }
+
+    @Override
+    public CompletionStage<Void> collected(String vm, GcStats.Run run) {
+        if (!run.problem().isEmpty()) {
+            events.addForVm(
+                    vm,
+                    catalog.now().idOf(vm),
+                    "incomplete garbage collection (" + run.trigger() + "): " + run.problem());
+        }
+        return GcStats.add(catalog, vm, run);
     }
 }

@@ -5,6 +5,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.vm.actor.BaseSaver;
+import dev.stardust.vm.actor.GcRequest;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.Catalog;
@@ -15,6 +16,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.GcPolicy;
 import dev.stardust.vm.spec.Keeping;
 import java.time.Duration;
 import java.time.Instant;
@@ -92,6 +94,12 @@ public final class SnapshotDesk {
 
     /** Takes a snapshot, and returns its name and entry. */
     public CompletionStage<Map.Entry<String, SnapshotEntry>> create(String vm, Keeping how, Label label) {
+        return GcRequest.beforeSave(
+                        GcPolicy.SNAPSHOT, hosts, catalog.now(), vm, !how.disksAlone() && !label.automatic())
+                .thenCompose(collected -> createNow(vm, how, label));
+    }
+
+    private CompletionStage<Map.Entry<String, SnapshotEntry>> createNow(String vm, Keeping how, Label label) {
         return catalog.holding(() -> catalog.current().thenCompose(picture -> {
             if (label.name() != null) {
                 requireNew(picture, label.name());

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.catalog.GcStats;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.worker.Workers;
@@ -53,4 +54,9 @@ public interface Care {
 
     /** Called when a VM has changed state. */
     default void changed(VmView vm) {}
+
+    /** Records a garbage collection in a VM's guest. */
+    default CompletionStage<Void> collected(String vm, GcStats.Run run) {
+        return CompletableFuture.completedStage(null);
+    }
 }

@@ -182,6 +182,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     private final VolumeLocks volumes;
     private final SnapshotRequestHandler snapshotRequests;
     private final GuestTracker guestTracker;
+    private final GcRequestHandler gcRequests;
     private final MemoryRequestHandler memoryRequests;
     private boolean ready;
 
@@ -203,6 +204,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         volumes = new VolumeLocks(host, bases, vms);
         memoryRequests = new MemoryRequestHandler(host, guests.agents());
         snapshotRequests = new SnapshotRequestHandler(bases, volumes, guests.agents());
+        gcRequests = new GcRequestHandler(context, host, guests.agents(), vms, this::running);
         guestRequests = new GuestRequestHandler(hostId, host, vms, this::running, logs, consoles, guests);
         guestTracker =
                 new GuestTracker(guests, host, context.getSelf(), (vm, command) -> forward(vm, command, reply -> {}));
@@ -242,6 +244,8 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                 .onMessage(MemoryRequest.class, m -> handled(() -> memoryRequests.handle(m, vms.get(m.vm()))))
                 .onMessage(SetBalloon.class, this::onSetBalloon)
                 .onMessage(DeviceFaulted.class, this::onDeviceFaulted)
+                .onMessage(GcRequest.class, m -> handled(() -> gcRequests.handle(m)))
+                .onMessage(GcRequestHandler.CheckIdle.class, m -> handled(gcRequests::checkIdle))
                 .onMessage(TakeUp.class, this::onTakeUp)
                 .onMessage(Step.class, this::onStep)
                 .onMessage(TakeIn.class, this::onTakeIn)

@@ -43,6 +43,7 @@ public final class Kind<T> {
 
     public static final Kind<GuardEntry> GUARDS = json("guards/", GuardEntry.class);
     public static final Kind<ArrivalEntry> ARRIVALS = json("arrivals/", ArrivalEntry.class);
+    public static final Kind<GcStats> GC_STATS = json("gc-stats/", GcStats.class);
 
     /** The epoch of each VM that restarted elsewhere while its old host still has its disks, by {@code HOST/VM}. */
     public static final Kind<String> LEFT_BEHIND = text("left-behind/");
@@ -121,6 +122,7 @@ public final class Kind<T> {
             FULL,
             GUARDS,
             ARRIVALS,
+            GC_STATS,
             LEFT_BEHIND,
             RECLAIMS,
             REPLICAS,

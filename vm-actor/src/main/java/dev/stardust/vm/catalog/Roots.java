@@ -45,6 +45,7 @@ public final class Roots {
             Kind.FULL,
             Kind.GUARDS,
             Kind.ARRIVALS,
+            Kind.GC_STATS,
             Kind.LEFT_BEHIND,
             Kind.RECLAIMS,
             Kind.DEPLOYMENTS,

@@ -7,7 +7,8 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 
 /**
- * The restart policy and placement constraints of a VM. Changing them does not change the VM itself.
+ * The restart policy, placement constraints and garbage collection policy of a VM. Changing them does not change the VM
+ * itself.
  *
  * @param tries the maximum number of restarts after consecutive failures; 0 for no limit
  * @param stays whether rebalancing skips the VM
@@ -16,6 +17,7 @@ import java.util.regex.Pattern;
  * @param prefer labels that the host should have
  * @param with a VM whose host this VM should share, or null
  * @param apart whether VMs of the same group must be on different hosts
+ * @param gc when the guest's garbage is collected, or null
  */
 public record Rules(
         Restart restart,
@@ -26,7 +28,8 @@ public record Rules(
         Map<String, String> require,
         Map<String, String> prefer,
         String with,
-        boolean apart) {
+        boolean apart,
+        GcPolicy gc) {
     /** The defaults: no restarts and no constraints. */
     public static final Rules NONE =
             new Rules(Restart.NEVER, 0, Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false);
@@ -65,6 +68,25 @@ public record Rules(
         prefer = new TreeMap<>(prefer);
     }
 
+    /** Creates rules without a garbage collection policy. */
+    public Rules(
+            Restart restart,
+            int tries,
+            Origin from,
+            boolean stays,
+            int priority,
+            Map<String, String> require,
+            Map<String, String> prefer,
+            String with,
+            boolean apart) {
+        this(restart, tries, from, stays, priority, require, prefer, with, apart, null);
+    }
+
+    /** Returns the garbage collection policy, or the default if none is set. */
+    public GcPolicy gcPolicy() {
+        return gc == null ? GcPolicy.OFF : gc;
+    }
+
     /** Reads a VM's rules. Errors are recorded in the reader. */
     static Rules read(FieldReader vm) {
         List<String> restart =
@@ -94,7 +116,8 @@ public record Rules(
                 place.texts("require", MOST_LABELS, LABEL, LABEL, LABEL_RULE),
                 place.texts("prefer", MOST_LABELS, LABEL, LABEL, LABEL_RULE),
                 place.text("with", null, VmFields.NAME, "a VM name"),
-                place.flag("apart", false));
+                place.flag("apart", false),
+                GcPolicy.read(vm));
         place.finish();
         return rules;
     }

@@ -1,0 +1,60 @@
+package dev.stardust.vm.catalog;
+
+import dev.stardust.cluster.registry.Change;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * The statistics of a guest's garbage collections, under the cluster state key {@code gc-stats/VM}. Internal: not part of the supported API.
+ *
+ * @param vmId distinguishes the VM from an earlier one of the same name
+ * @param incomplete how many of the collections had a problem
+ * @param last null before the first collection
+ */
+public record GcStats(String vmId, long collections, long incomplete, long reclaimedBytes, long totalMs, Run last) {
+    /**
+     * One collection.
+     *
+     * @param started ISO 8601
+     * @param trigger manual, idle, snapshot, pack or migration
+     * @param beforeBytes the host memory that the guest's RAM used before
+     * @param problem why the collection is incomplete, or empty
+     */
+    public record Run(String started, String trigger, long beforeBytes, long afterBytes, long tookMs, String problem) {
+        /** Returns 0 if the guest allocated more than it freed. */
+        public long reclaimedBytes() {
+            return Math.max(0, beforeBytes - afterBytes);
+        }
+    }
+
+    /** Returns a VM's statistics, which are all zero before its first collection. */
+    public static GcStats of(Picture picture, String vm) {
+        String id = picture.idOf(vm);
+        return picture.find(Kind.GC_STATS, vm)
+                .filter(stats -> Objects.equals(stats.vmId, id))
+                .orElse(new GcStats(id, 0, 0, 0, 0, null));
+    }
+
+    /** Adds a collection to a VM's statistics, unless the VM has been removed. */
+    public static CompletionStage<Void> add(Catalog catalog, String vm, Run run) {
+        return catalog.change(
+                "recording a garbage collection of VM " + vm,
+                picture -> new Change<>(
+                        List.of(picture.unchanged(Kind.VMS, vm), picture.unchanged(Kind.GC_STATS, vm)),
+                        picture.vms().containsKey(vm)
+                                ? List.of(Kind.GC_STATS.put(vm, of(picture, vm).plus(run)))
+                                : List.of(),
+                        null));
+    }
+
+    GcStats plus(Run run) {
+        return new GcStats(
+                vmId,
+                collections + 1,
+                incomplete + (run.problem().isEmpty() ? 0 : 1),
+                reclaimedBytes + run.reclaimedBytes(),
+                totalMs + run.tookMs(),
+                run);
+    }
+}
