@@ -2,6 +2,7 @@
 #include "blocks.h"
 
 #include "superblock.h"
+#include "sysfs.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -19,17 +20,7 @@ static int open_block(const char *path) {
 }
 
 static unsigned long number_of(const char *device, const char *attribute) {
-    char path[PATH_BYTES];
-    unsigned long number = 0;
-    snprintf(path, sizeof path, "/sys/class/block/%s/%s", device, attribute);
-    FILE *in = fopen(path, "re");
-    if (in != NULL) {
-        if (fscanf(in, "%lu", &number) != 1) {
-            number = 0;
-        }
-        fclose(in);
-    }
-    return number;
+    return strtoul(sysfs_read("/sys/class/block/%s/%s", device, attribute), NULL, 10);
 }
 
 /* Finds the disk that holds a partition. In sysfs, the partition's directory is inside the disk's. */
@@ -104,6 +95,20 @@ bool block_find(const char *which, char *path, size_t length) {
                                       : has_superblock(entry->d_name, uuid, label);
             found = found && snprintf(path, length, "/dev/%s", entry->d_name) < (int)length;
         }
+    }
+    if (all != NULL) {
+        closedir(all);
+    }
+    return found;
+}
+
+bool block_with_serial(const char *serial, char *path, size_t length) {
+    DIR *all = opendir("/sys/block");
+    bool found = false;
+    struct dirent *entry;
+    while (all != NULL && !found && (entry = readdir(all)) != NULL) {
+        found = entry->d_name[0] != '.' && strcmp(sysfs_read("/sys/block/%s/serial", entry->d_name), serial) == 0
+            && snprintf(path, length, "/dev/%s", entry->d_name) < (int)length;
     }
     if (all != NULL) {
         closedir(all);

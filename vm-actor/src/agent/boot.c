@@ -34,10 +34,12 @@ static const char beside_name[] = "/stardust-agent";
  * switches root, and during a shutdown while the agent may still be needed.
  */
 static void leave_agent(int program, const char *proc) {
-    char *const arguments[] = {"@stardust-agent", "--beside", (char *)proc, NULL};
+    char modules[16];
+    char *const arguments[] = {"@stardust-agent", "--beside", (char *)proc, modules, NULL};
     char *const variables[] = {NULL};
     if (fork() == 0) {
         setsid();
+        snprintf(modules, sizeof modules, "%d", dup(modules_directory())); /* The copy stays open across exec. */
         syscall(SYS_execveat, program, "", arguments, variables, AT_EMPTY_PATH);
         dprintf(2, "stardust-agent: cannot keep running in the background: %s\n", strerror(errno));
         _exit(1);
@@ -82,18 +84,6 @@ static bool boot_beside(char **arguments, char **variables) {
     return become("/init", arguments, variables);
 }
 
-/* Loads the agent's drivers early. Initrds have little more than disk drivers, and udev would load ours late in the boot. */
-static void load_drivers(const char *first, const char *second, const char *third) {
-    pid_t pid = fork();
-    if (pid == 0) {
-        execl("/sbin/modprobe", "modprobe", "-a", "-q", first, second, third, (char *)NULL);
-        _exit(0);
-    }
-    if (pid > 0) {
-        waitpid(pid, NULL, 0);
-    }
-}
-
 void boot_follow(int proc) {
     struct stat first;
     struct stat now;
@@ -113,20 +103,18 @@ void boot_follow(int proc) {
     close(proc);
     identity_claim_disk(true);
     if (persistent_is_wanted()) {
-        load_drivers("nd_pmem", "nd_e820", "ext4");
+        modules_of_image("nd_pmem", "nd_e820", "ext4");
         persistent_begin(false);
     }
-    load_drivers("virtio_net", "virtio_console", "vmw_vsock_virtio_transport");
+    /* Initrds have little more than disk drivers, and udev would load ours late in the boot. */
+    modules_of_image("virtio_net", "virtio_console", "vmw_vsock_virtio_transport");
 }
 
 /* Does deferred work in a child: loads the remaining modules and frees the memory of the initramfs. */
 static void tidy_later(int first_root) {
     pid_t pid = fork();
     if (pid == 0) {
-        int folder = openat(first_root, "modules", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        if (folder >= 0) {
-            modules_for_later(folder);
-        }
+        modules_for_later();
         root_free(first_root);
         _exit(0);
     }

@@ -4,10 +4,10 @@
 
 #include <stdbool.h>
 
-/* Requests a lease and keeps renewing it. Returns false and sets errno if it cannot send requests. */
+/* Requests a lease and keeps renewing it, unless the interface has a client already. Returns false and sets errno on failure. */
 bool dhcp_begin(int interface);
-bool dhcp_has_lease(void);
-/* Restarts as a new client, because the old lease belongs to the VM that was cloned. */
-bool dhcp_begin_anew(int interface);
+void dhcp_stop(int interface);
+/* Requests new leases, because the old ones belong to the VM that was cloned. */
+void dhcp_restart_all(void);
 
 #endif

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
 #include <sys/statfs.h>
 #include <unistd.h>
 
@@ -44,28 +45,45 @@ static bool is_taken(int device, uint64_t at) {
     return false;
 }
 
-void grow_leaving(const char *disk, const char *folder, uint64_t tail_bytes) {
+static int resize(const char *disk, int device, int root, uint64_t tail_bytes) {
     struct statfs fs;
+    struct stat node;
+    struct stat directory;
     uint64_t bytes;
+    if (ioctl(device, BLKGETSIZE64, &bytes) < 0 || fstatfs(root, &fs) < 0 || fstat(device, &node) < 0 || fstat(root, &directory) < 0) {
+        return errno;
+    }
+    uint64_t end = fs.f_type == EXT4_SUPER_MAGIC && directory.st_dev == node.st_rdev ? end_of(device) : 0;
+    uint64_t blocks = (bytes - tail_bytes) / (uint64_t)fs.f_bsize;
+    if (end == 0 || (fs.f_flags & MS_RDONLY) != 0) {
+        return end == 0 ? EOPNOTSUPP : EROFS;
+    }
+    if (end >= bytes - tail_bytes) {
+        return 0;
+    }
+    if (tail_bytes == 0 && is_taken(device, end)) {
+        return ENOTEMPTY;
+    }
+    int error = ioctl(root, RESIZE_EXT4, &blocks) < 0 ? errno : 0;
+    if (error != 0) {
+        dprintf(2, "stardust-agent: cannot grow the file system on %s to the size of the disk: %s\n", disk, strerror(error));
+    }
+    return error;
+}
+
+int grow_leaving(const char *disk, const char *folder, uint64_t tail_bytes) {
     int device = open(disk, O_RDONLY | O_CLOEXEC);
     int root = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (device >= 0 && root >= 0 && ioctl(device, BLKGETSIZE64, &bytes) == 0 && fstatfs(root, &fs) == 0
-        && fs.f_type == EXT4_SUPER_MAGIC && (fs.f_flags & MS_RDONLY) == 0) {
-        bytes -= tail_bytes;
-        uint64_t blocks = bytes / (uint64_t)fs.f_bsize;
-        uint64_t end = end_of(device);
-        if (end != 0 && end < bytes && (tail_bytes > 0 || !is_taken(device, end)) && ioctl(root, RESIZE_EXT4, &blocks) < 0) {
-            dprintf(2, "stardust-agent: cannot grow the file system on %s to the size of the disk: %s\n", disk, strerror(errno));
-        }
-    }
+    int error = device < 0 || root < 0 ? errno : resize(disk, device, root, tail_bytes);
     if (device >= 0) {
         close(device);
     }
     if (root >= 0) {
         close(root);
     }
+    return error;
 }
 
-void grow(const char *disk, const char *folder) {
-    grow_leaving(disk, folder, 0);
+int grow(const char *disk, const char *folder) {
+    return grow_leaving(disk, folder, 0);
 }

@@ -4,9 +4,9 @@
 
 #include <stdint.h>
 
-/* Grows a mounted ext4 file system to fill its disk. A failure is logged and leaves it unchanged. */
-void grow(const char *disk, const char *folder);
+/* Grows a mounted ext4 file system to fill its disk. Returns 0 or an errno: ENOTEMPTY if other data follows it. */
+int grow(const char *disk, const char *folder);
 /* Like grow(), but leaves the end of the disk free. Data after the file system is an earlier tail, and is overwritten. */
-void grow_leaving(const char *disk, const char *folder, uint64_t tail_bytes);
+int grow_leaving(const char *disk, const char *folder, uint64_t tail_bytes);
 
 #endif

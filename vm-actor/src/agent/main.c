@@ -9,6 +9,8 @@
 #include "gc/gc.h"
 #include "hold.h"
 #include "host.h"
+#include "hotplug/hotplug.h"
+#include "modules.h"
 #include "network.h"
 #include "persistent/persistent.h"
 #include "poll.h"
@@ -98,6 +100,7 @@ static int serve_machine(void) {
         return 1;
     }
     hold_allow();
+    hotplug_allow();
     network_begin();
     host_at_devices();
     serve();
@@ -152,7 +155,8 @@ int main(int count, char **arguments) {
     if (count >= 3 && strcmp(arguments[1], "--behind") == 0) {
         return start_behind(arguments + 2);
     }
-    if (count == 3 && strcmp(arguments[1], "--beside") == 0) {
+    if (count == 4 && strcmp(arguments[1], "--beside") == 0) {
+        modules_use(atoi(arguments[3]));
         if (strcmp(arguments[2], "-") != 0) {
             boot_follow(atoi(arguments[2]));
         } else {

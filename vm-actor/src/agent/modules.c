@@ -9,23 +9,21 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
-enum { MAX_MODULES = 256, MAX_RULES = 256, MAX_NEEDS = 16, LINE_BYTES = 4096 };
+enum { MAX_RULES = 256, MAX_NEEDS = 16, LINE_BYTES = 4096 };
 
 static const char folder_path[] = "/modules";
-
-static struct module {
-    char *file;
-    bool loaded;
-} modules[MAX_MODULES];
-static int module_count;
+static const char hotplug_prefix[] = "hotplug-";
 
 /* A line of /modules/table. */
 static struct rule {
     char *pattern;
-    short order[MAX_NEEDS];
+    char *files[MAX_NEEDS];
     int count;
     bool done;
 } rules[MAX_RULES];
@@ -33,18 +31,27 @@ static int rule_count;
 
 static int folder = -1;
 
-static void load(struct module *module) {
-    if (module->loaded) {
-        return;
+/*
+ * Returns 0 or an errno. Several processes load modules: each locks the file, and deletes it once it is loaded. That also
+ * frees its memory.
+ */
+static int load(const char *file) {
+    struct stat status;
+    int error = 0;
+    int fd = openat(folder, file, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return errno == ENOENT ? 0 : errno;
     }
-    module->loaded = true;
-    int fd = openat(folder, module->file, O_RDONLY | O_CLOEXEC);
-    if (fd < 0 || (syscall(SYS_finit_module, fd, "", 0) < 0 && errno != EEXIST && errno != ENODEV)) {
-        dprintf(2, "stardust-agent: cannot load %s: %s\n", module->file, strerror(errno));
+    flock(fd, LOCK_EX);
+    if (fstat(fd, &status) == 0 && status.st_nlink > 0 && syscall(SYS_finit_module, fd, "", 0) < 0 && errno != EEXIST
+        && errno != ENODEV) {
+        error = errno;
+        dprintf(2, "stardust-agent: cannot load %s: %s\n", file, strerror(error));
+    } else {
+        unlinkat(folder, file, 0);
     }
-    if (fd >= 0) {
-        close(fd);
-    }
+    close(fd);
+    return error;
 }
 
 static int by_name(const struct dirent **a, const struct dirent **b) {
@@ -56,73 +63,75 @@ static int is_module(const struct dirent *entry) {
     return end != NULL && strcmp(end, ".ko") == 0;
 }
 
-static struct module *find(const char *file) {
-    for (int i = 0; i < module_count; i++) {
-        if (strcmp(modules[i].file, file) == 0) {
-            return &modules[i];
-        }
-    }
-    return NULL;
-}
-
-static void read_rule(char *line) {
-    char *rest;
-    struct rule *rule = &rules[rule_count];
-    char *pattern = strtok_r(line, " \n", &rest);
-    if (pattern == NULL || *pattern == '#' || rule_count == MAX_RULES) {
-        return;
-    }
-    *rule = (struct rule){.pattern = strdup(pattern)};
-    char *file;
-    while ((file = strtok_r(NULL, " \n", &rest)) != NULL) {
-        struct module *module = find(file);
-        if (module == NULL || rule->count == MAX_NEEDS) {
-            dprintf(2, "stardust-agent: the module table lists %s, which is missing\n", file);
-        } else {
-            rule->order[rule->count++] = (short)(module - modules);
-        }
-    }
-    rule_count++;
-}
-
-void modules_read(void) {
+/* Calls `action` for each module file, in name order. */
+static void each_file(int (*action)(const char *file)) {
     struct dirent **entries = NULL;
-    folder = open(folder_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int count = folder < 0 ? 0 : scandir(folder_path, &entries, is_module, by_name);
+    int count = scandirat(folder, ".", &entries, is_module, by_name);
     for (int i = 0; i < count; i++) {
-        if (module_count < MAX_MODULES) {
-            modules[module_count++].file = strdup(entries[i]->d_name);
-        }
+        action(entries[i]->d_name);
         free(entries[i]);
     }
     free(entries);
+}
+
+static void read_rule(const char *line) {
+    char *rest;
+    char *words = rule_count == MAX_RULES || *line == '#' ? NULL : strdup(line);
+    struct rule rule = {.pattern = words == NULL ? NULL : strtok_r(words, " \n", &rest)};
+    if (rule.pattern == NULL) {
+        free(words);
+        return;
+    }
+    while (rule.count < MAX_NEEDS && (rule.files[rule.count] = strtok_r(NULL, " \n", &rest)) != NULL) {
+        rule.count++;
+    }
+    rules[rule_count++] = rule;
+}
+
+static bool read_table(void) {
     char line[LINE_BYTES];
-    int fd = folder < 0 ? -1 : openat(folder, "table", O_RDONLY | O_CLOEXEC);
+    int fd = openat(folder, "table", O_RDONLY | O_CLOEXEC);
     FILE *table = fd < 0 ? NULL : fdopen(fd, "r");
-    while (table != NULL && fgets(line, sizeof line, table) != NULL) {
+    if (table == NULL) {
+        return false;
+    }
+    while (fgets(line, sizeof line, table) != NULL) {
         read_rule(line);
     }
-    if (table != NULL) {
-        fclose(table);
-    } else {
-        for (int i = 0; i < module_count; i++) {
-            load(&modules[i]);
-        }
+    fclose(table);
+    return true;
+}
+
+void modules_read(void) {
+    folder = open(folder_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (!read_table()) {
+        each_file(load);
     }
 }
 
-static bool apply(struct rule *rule) {
-    bool first = !rule->done;
+int modules_directory(void) {
+    return folder;
+}
+
+void modules_use(int directory) {
+    folder = directory;
+    fcntl(folder, F_SETFD, FD_CLOEXEC);
+}
+
+/* Returns 0, or the errno of the first file that failed. */
+static int apply(struct rule *rule) {
+    int first = 0;
     rule->done = true;
-    for (int i = 0; first && i < rule->count; i++) {
-        load(&modules[rule->order[i]]);
+    for (int i = 0; i < rule->count; i++) {
+        int error = load(rule->files[i]);
+        first = first != 0 ? first : error;
     }
     return first;
 }
 
 /* Classifies a rule by its last file, NUMBER-NAME.ko. Needed drivers are those for disks, the agent and the first command. */
 static enum drivers kind_of(const struct rule *rule) {
-    const char *name = rule->count == 0 ? NULL : strchr(modules[rule->order[rule->count - 1]].file, '-');
+    const char *name = rule->count == 0 ? NULL : strchr(rule->files[rule->count - 1], '-');
     if (name == NULL || strstr("-virtio_pci.ko -virtio_mmio.ko -virtio_blk.ko", name) != NULL) {
         return DRIVERS_OF_DISKS;
     }
@@ -134,7 +143,8 @@ static bool load_for(const char *name, enum drivers which) {
     bool any = false;
     for (int i = 0; i < rule_count; i++) {
         if (!rules[i].done && fnmatch(rules[i].pattern, name, 0) == 0 && kind_of(&rules[i]) <= which) {
-            any = apply(&rules[i]) || any;
+            apply(&rules[i]);
+            any = true;
         }
     }
     return any;
@@ -190,8 +200,46 @@ void modules_for_filesystem(const char *type) {
     modules_for(pattern);
 }
 
-void modules_for_later(int where) {
-    folder = where;
+static bool is_for_hotplug(const struct rule *rule) {
+    return strncmp(rule->pattern, hotplug_prefix, strlen(hotplug_prefix)) == 0;
+}
+
+static int delete_unless_for_hotplug(const char *file) {
+    for (const struct rule *rule = rules; rule < rules + rule_count; rule++) {
+        for (int i = 0; is_for_hotplug(rule) && i < rule->count; i++) {
+            if (strcmp(rule->files[i], file) == 0) {
+                return 0;
+            }
+        }
+    }
+    return unlinkat(folder, file, 0);
+}
+
+void modules_for_later(void) {
     modules_for("later");
     modules_for_devices();
+    each_file(delete_unless_for_hotplug);
+}
+
+int modules_for_hotplug(const char *driver) {
+    if (rule_count == 0) {
+        read_table();
+    }
+    for (struct rule *rule = rules; rule < rules + rule_count; rule++) {
+        if (is_for_hotplug(rule) && strcmp(rule->pattern + strlen(hotplug_prefix), driver) == 0) {
+            return apply(rule);
+        }
+    }
+    return 0;
+}
+
+void modules_of_image(const char *first, const char *second, const char *third) {
+    pid_t pid = fork();
+    if (pid == 0) {
+        execl("/sbin/modprobe", "modprobe", "-a", "-q", first, second, third, (char *)NULL);
+        _exit(0);
+    }
+    if (pid > 0) {
+        waitpid(pid, NULL, 0);
+    }
 }

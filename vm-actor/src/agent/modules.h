@@ -18,7 +18,16 @@ bool modules_for_some(enum drivers which);
 /* Loads the modules of the lines with exactly this pattern. */
 void modules_for(const char *pattern);
 void modules_for_filesystem(const char *type);
-/* Loads the deferred modules. Their directory is passed as a descriptor, because its path may be gone by now. */
-void modules_for_later(int folder);
+/* Loads the deferred modules, and deletes the files that hotplug cannot need. */
+void modules_for_later(void);
+/* Loads the modules of the line `hotplug-DRIVER`, at any time after the boot. Returns 0, or the errno of a failed load. */
+int modules_for_hotplug(const char *driver);
+/* Loads up to three modules with the image's modprobe, if it has one. Unused arguments are NULL. */
+void modules_of_image(const char *first, const char *second, const char *third);
+
+/* Returns a descriptor of /modules, which has no path after the switch to the root, or -1. */
+int modules_directory(void);
+/* Sets that descriptor in a process that has inherited it. */
+void modules_use(int directory);
 
 #endif

@@ -72,6 +72,11 @@ bool link_up(int interface) {
     return send_request(&request);
 }
 
+bool link_down(int interface) {
+    struct request request = link_request(interface, 0);
+    return send_request(&request);
+}
+
 bool link_set_mac(int interface, const uint8_t hardware[HARDWARE_ADDRESS_BYTES]) {
     struct request named = link_request(interface, 0);
     named.body.link.ifi_change = 0;
@@ -84,8 +89,7 @@ bool link_set_mac(int interface, const uint8_t hardware[HARDWARE_ADDRESS_BYTES])
 }
 
 bool link_rename(int interface, const uint8_t hardware[HARDWARE_ADDRESS_BYTES]) {
-    struct request down = link_request(interface, 0);
-    return send_request(&down) && link_set_mac(interface, hardware) && link_up(interface);
+    return link_down(interface) && link_set_mac(interface, hardware) && link_up(interface);
 }
 
 static struct request address_request(uint16_t type, uint16_t flags, int interface, uint32_t address, uint8_t prefix) {
@@ -111,7 +115,7 @@ bool address_remove(int interface, uint32_t address, uint8_t prefix) {
     return send_request(&request);
 }
 
-bool route_default(int interface, uint32_t gateway) {
+bool route_default(int interface, uint32_t gateway, uint32_t metric) {
     struct request request = begin(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, sizeof request.body.route);
     request.body.route.rtm_family = AF_INET;
     request.body.route.rtm_table = RT_TABLE_MAIN;
@@ -121,5 +125,6 @@ bool route_default(int interface, uint32_t gateway) {
     request.body.route.rtm_flags = RTNH_F_ONLINK; /* The gateway may be outside the address's subnet. */
     add_number(&request, RTA_GATEWAY, htonl(gateway));
     add_number(&request, RTA_OIF, (uint32_t)interface);
+    add_number(&request, RTA_PRIORITY, metric);
     return send_request(&request);
 }

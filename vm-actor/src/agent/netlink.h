@@ -8,13 +8,14 @@
 enum { HARDWARE_ADDRESS_BYTES = 6 };
 
 bool link_up(int interface);
+bool link_down(int interface);
 /* Changes an interface's MAC address. The interface goes down briefly and loses its routes. */
 bool link_rename(int interface, const uint8_t hardware[HARDWARE_ADDRESS_BYTES]);
 /* Changes an interface's MAC address without changing its up or down state. */
 bool link_set_mac(int interface, const uint8_t hardware[HARDWARE_ADDRESS_BYTES]);
 bool address_add(int interface, uint32_t address, uint8_t prefix);
 bool address_remove(int interface, uint32_t address, uint8_t prefix);
-/* Sets the default route. */
-bool route_default(int interface, uint32_t gateway);
+/* Sets the default route with that metric. The lowest metric wins. */
+bool route_default(int interface, uint32_t gateway, uint32_t metric);
 
 #endif

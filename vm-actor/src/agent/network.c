@@ -6,6 +6,7 @@
 #include "netlink.h"
 #include "poll.h"
 #include "resolver.h"
+#include "sysfs.h"
 
 #include <arpa/inet.h>
 #include <dirent.h>
@@ -21,25 +22,33 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { INTERFACE_WAIT_MS = 10000, DHCP_WAIT_MS = 15000, STEP_MS = 20, PATH_BYTES = 320, LOOPBACK = 1 };
+enum { INTERFACE_WAIT_MS = 10000, DHCP_WAIT_MS = 15000, STEP_MS = 20, LINE_BYTES = 256, LOOPBACK = 1 };
 
 static bool given_up;
 
-/* The static address, as opposed to a DHCP lease. */
-static struct address given;
+/* Above the metrics of systemd-networkd and NetworkManager. */
+enum { FALLBACK_METRIC = 100000 };
+
+static struct link {
+    int interface; /* 0 if the entry is free */
+    bool dhcp;
+    struct address address;
+} links[MAX_INTERFACES];
+
+/* The link that provides the name servers and the default route, or NULL. The gateways of other links are fallbacks. */
+static struct link *primary;
+
+static struct link *link_of(int interface) {
+    for (struct link *link = links; link < links + MAX_INTERFACES; link++) {
+        if (link->interface == interface) {
+            return link;
+        }
+    }
+    return NULL;
+}
 
 static long attribute(const char *interface, const char *name) {
-    char path[PATH_BYTES];
-    long number = -1;
-    snprintf(path, sizeof path, "/sys/class/net/%s/%s", interface, name);
-    FILE *in = fopen(path, "re");
-    if (in != NULL) {
-        if (fscanf(in, "%ld", &number) != 1) {
-            number = -1;
-        }
-        fclose(in);
-    }
-    return number;
+    return atol(sysfs_read("/sys/class/net/%s/%s", interface, name));
 }
 
 /* Returns the index of the next Ethernet interface after `before`, or 0 if there is none. */
@@ -104,18 +113,88 @@ bool network_parse(const char *text, struct address *address) {
     return good;
 }
 
-void network_apply(int interface, const struct address *address, const struct address *before) {
-    if (before->address != 0 && (before->address != address->address || before->prefix != address->prefix)) {
-        address_remove(interface, before->address, before->prefix);
+bool network_apply(int interface, const struct address *address) {
+    struct link *link = link_of(interface);
+    struct address before = link->address;
+    link->address = *address;
+    if (before.address != 0 && (before.address != address->address || before.prefix != address->prefix)) {
+        address_remove(interface, before.address, before.prefix);
     }
     if (address->address == 0) {
-        return;
+        return true;
     }
+    if (link == primary) {
+        resolver_write(address);
+    }
+    uint32_t metric = link == primary ? 0 : FALLBACK_METRIC + (uint32_t)interface;
     if (!address_add(interface, address->address, address->prefix)
-        || (address->gateway != 0 && !route_default(interface, address->gateway))) {
-        dprintf(2, "stardust-agent: cannot configure the network: %s\n", strerror(errno));
+        || (address->gateway != 0 && !route_default(interface, address->gateway, metric))) {
+        int error = errno;
+        dprintf(2, "stardust-agent: cannot configure the network: %s\n", strerror(error));
+        errno = error;
+        return false;
     }
-    resolver_write(address);
+    return true;
+}
+
+/* Whether the guest itself has set a default route. */
+static bool has_own_default_route(void) {
+    char line[LINE_BYTES];
+    bool found = false;
+    unsigned int metric;
+    unsigned int mask;
+    FILE *in = fopen("/proc/net/route", "re");
+    while (in != NULL && !found && fgets(line, sizeof line, in) != NULL) {
+        found = sscanf(line, "%*s %*x %*x %*x %*d %*d %u %x", &metric, &mask) == 2 && mask == 0 && metric < FALLBACK_METRIC;
+    }
+    if (in != NULL) {
+        fclose(in);
+    }
+    return found;
+}
+
+const char *network_configure(int interface, const char *text) {
+    struct address address;
+    bool dhcp = strcmp(text, "dhcp") == 0;
+    if (!dhcp && !network_parse(text, &address)) {
+        errno = EINVAL;
+        return "the address must be dhcp or ADDRESS/PREFIX,GATEWAY,SERVER";
+    }
+    struct link *link = link_of(interface) != NULL ? link_of(interface) : link_of(0);
+    errno = interface == 0 ? ENODEV : ENOSPC;
+    if (interface == 0 || link == NULL || !link_up(interface)) {
+        return "cannot bring the network interface up";
+    }
+    link->interface = interface;
+    link->dhcp = dhcp;
+    if (primary == NULL && !has_own_default_route()) {
+        primary = link;
+    }
+    if (dhcp) {
+        return dhcp_begin(interface) ? NULL : "cannot start the DHCP client";
+    }
+    dhcp_stop(interface);
+    return network_apply(interface, &address) ? NULL : "cannot set the address or the gateway";
+}
+
+bool network_release(int interface) {
+    struct link *link = link_of(interface);
+    if (!link_down(interface)) {
+        return false;
+    }
+    if (link != NULL) {
+        dhcp_stop(interface);
+        network_apply(interface, &(struct address){0});
+        link->interface = 0;
+        primary = link == primary ? NULL : primary;
+    }
+    for (link = links; primary == NULL && link < links + MAX_INTERFACES; link++) {
+        if (link->address.gateway != 0 && !has_own_default_route()) {
+            primary = link;
+            network_apply(link->interface, &link->address);
+        }
+    }
+    return true;
 }
 
 static void give_up(void) {
@@ -125,7 +204,7 @@ static void give_up(void) {
 static void wait_for_lease(void) {
     static struct timer limit = {.fire = give_up};
     timer_set(&limit, DHCP_WAIT_MS);
-    while (!dhcp_has_lease() && !given_up) {
+    while (primary->address.address == 0 && !given_up) {
         poll_once();
     }
     timer_stop(&limit);
@@ -136,28 +215,16 @@ static void wait_for_lease(void) {
 
 void network_begin(void) {
     const char *wanted = cmdline_word("stardust.ip");
-    struct address address;
-    bool dhcp = wanted != NULL && strcmp(wanted, "dhcp") == 0;
     link_up(LOOPBACK);
     if (wanted == NULL) {
         return;
     }
-    if (!dhcp && !network_parse(wanted, &address)) {
-        dprintf(2, "stardust-agent: stardust.ip=%s is neither dhcp nor ADDRESS/PREFIX,GATEWAY,SERVER\n", wanted);
-        return;
-    }
-    int interface = wait_for_interface();
-    if (interface == 0 || !link_up(interface)) {
-        dprintf(2, "stardust-agent: there is no interface for stardust.ip=%s\n", wanted);
-    } else if (dhcp) {
-        if (!dhcp_begin(interface)) {
-            dprintf(2, "stardust-agent: cannot start the DHCP client: %s\n", strerror(errno));
-        } else if (cmdline_word("stardust.lazy") == NULL) {
-            wait_for_lease();
-        }
-    } else {
-        network_apply(interface, &address, &given);
-        given = address;
+    primary = links;
+    const char *problem = network_configure(wait_for_interface(), wanted);
+    if (problem != NULL) {
+        dprintf(2, "stardust-agent: stardust.ip=%s: %s: %s\n", wanted, problem, strerror(errno));
+    } else if (cmdline_word("stardust.lazy") == NULL) {
+        wait_for_lease();
     }
 }
 
@@ -173,19 +240,16 @@ static bool has_address(int interface, const uint8_t hardware[HARDWARE_ADDRESS_B
     return has;
 }
 
-/* Configures the first interface's address. Returns NULL on success. Otherwise returns the step that failed and sets errno. */
-static const char *readdress(int interface, const char *text) {
-    struct address address;
-    if (strcmp(text, "dhcp") == 0) {
-        return dhcp_begin_anew(interface) ? NULL : "cannot start the DHCP client";
+int network_find(const uint8_t mac[HARDWARE_ADDRESS_BYTES]) {
+    struct if_nameindex *all = if_nameindex();
+    int found = 0;
+    for (const struct if_nameindex *each = all; all != NULL && found == 0 && each->if_index != 0; each++) {
+        found = has_address((int)each->if_index, mac) ? (int)each->if_index : 0;
     }
-    if (!network_parse(text, &address)) {
-        errno = EINVAL;
-        return "the address must be dhcp or ADDRESS/PREFIX,GATEWAY,SERVER";
+    if (all != NULL) {
+        if_freenameindex(all);
     }
-    network_apply(interface, &address, &given);
-    given = address;
-    return NULL;
+    return found;
 }
 
 /* Sets arp_notify, and returns what it was. While it is '1' the kernel announces each new hardware address. */
@@ -253,9 +317,11 @@ void network_renew(const struct frame *frame) {
     const char *wrong = change_macs(frame, link_rename, &renewed);
     char *text = text_field(frame, T_TEXT);
     struct address told; /* Another VM of the same name has the same hardware address. */
-    renewed |= text != NULL && given.address != 0 && network_parse(text, &told) && told.address != given.address;
+    renewed |= text != NULL && primary != NULL && !primary->dhcp && network_parse(text, &told)
+        && told.address != primary->address.address;
     if (wrong == NULL && text != NULL && renewed) {
-        wrong = readdress(interface_after(0), text);
+        dhcp_restart_all();
+        wrong = network_configure(interface_after(0), text);
     }
     int error = errno;
     free(text);

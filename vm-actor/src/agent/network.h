@@ -1,4 +1,4 @@
-/* Configures the guest's network from the kernel command line. */
+/* Configures the guest's network interfaces. */
 #ifndef STARDUST_NETWORK_H
 #define STARDUST_NETWORK_H
 
@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { MAX_NAME_SERVERS = 3 };
+enum { MAX_NAME_SERVERS = 3, MAX_INTERFACES = 32 };
 
 /* An IPv4 configuration, in host byte order. Unset fields are 0. */
 struct address {
@@ -20,8 +20,14 @@ struct address {
 
 /* Sets up loopback and the address from stardust.ip=. Waits until the address is configured or a timeout expires. */
 void network_begin(void);
-/* Replaces the interface's address `before` with `address`. */
-void network_apply(int interface, const struct address *address, const struct address *before);
+/* Returns the index of the interface with that MAC address, or 0. */
+int network_find(const uint8_t mac[6]);
+/* Brings an interface up with the settings of stardust.ip=. Returns NULL, or returns the problem and sets errno. */
+const char *network_configure(int interface, const char *text);
+/* Replaces the address of a configured interface. Returns false and sets errno on failure. */
+bool network_apply(int interface, const struct address *address);
+/* Removes an interface's address and takes it down. Returns false and sets errno on failure. */
+bool network_release(int interface);
 /* Applies a frame's MAC addresses to the interfaces in order, and its IP settings (as in stardust.ip=) to the first interface. */
 void network_renew(const struct frame *frame);
 

@@ -6,7 +6,7 @@
 #include <poll.h>
 #include <time.h>
 
-enum { MAX_WATCHED = 3 * MAX_STREAMS + 32 };
+enum { MAX_WATCHED = 3 * MAX_STREAMS + 128 };
 
 static struct {
     int fd;

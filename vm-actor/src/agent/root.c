@@ -110,6 +110,7 @@ static void free_below(int folder, dev_t device) {
     while (all != NULL && (entry = readdir(all)) != NULL) {
         struct stat status;
         if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0
+            || strcmp(entry->d_name, "modules") == 0
             || fstatat(folder, entry->d_name, &status, AT_SYMLINK_NOFOLLOW) < 0 || status.st_dev != device) {
             continue;
         }

@@ -10,7 +10,7 @@ bool root_mount(void);
 bool root_switch(void);
 /* After the switch: grows the root file system in a child process, if that was deferred. */
 void root_grow_late(void);
-/* Deletes everything below that directory of an in-memory file system, without crossing into other file systems. */
+/* Deletes the files of the initramfs, except for its modules, without crossing into other file systems. */
 void root_free(int folder);
 
 #endif

@@ -1,5 +1,6 @@
 /* Tracks the streams that the host has open. */
 #include "agent.h"
+#include "hotplug/job.h"
 #include "little.h"
 #include "workload.h"
 
@@ -59,6 +60,7 @@ void stream_close(struct stream *stream) {
 }
 
 void streams_close(void) {
+    jobs_cancel();
     for (size_t i = 0; i < MAX_STREAMS; i++) {
         stream_close(&streams[i]);
     }

@@ -3,6 +3,7 @@
 #include "agent.h"
 #include "filesystems.h"
 #include "hold.h"
+#include "hotplug/hotplug.h"
 #include "identity.h"
 #include "network.h"
 #include "persistent/persistent.h"
@@ -243,6 +244,8 @@ void call(const struct frame *frame) {
         done(frame->stream);
         break;
     default:
-        fail(frame->stream, ENOSYS, "this guest agent does not support that operation");
+        if (!hotplug_call(frame)) {
+            fail(frame->stream, ENOSYS, "this guest agent does not support that operation");
+        }
     }
 }

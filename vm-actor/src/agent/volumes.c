@@ -1,8 +1,10 @@
 #define _GNU_SOURCE
 #include "volumes.h"
 
+#include "blocks.h"
 #include "folders.h"
 #include "grow.h"
+#include "hotplug/hotplug.h"
 #include "poll.h"
 
 #include <dirent.h>
@@ -16,7 +18,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { MAX_VOLUMES = 8, SERIAL_BYTES = 20, MAX_PATH = 4096, DEVICE_BYTES = 320, WAIT_MS = 3000, STEP_MS = 20 };
+enum { MAX_VOLUMES = 32, SERIAL_BYTES = 20, MAX_PATH = 4096, DEVICE_BYTES = 320, WAIT_MS = 3000, STEP_MS = 20 };
 
 static const char disk_type[] = "ext4";
 static const char folder_type[] = "virtiofs";
@@ -60,41 +62,11 @@ static bool is_place(const char *path) {
     return true;
 }
 
-static bool has_serial(const char *device, const char *serial) {
-    char path[DEVICE_BYTES];
-    char found[SERIAL_BYTES + 2];
-    snprintf(path, sizeof path, "/sys/class/block/%s/serial", device);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t n = fd < 0 ? -1 : read(fd, found, sizeof found - 1);
-    if (fd >= 0) {
-        close(fd);
-    }
-    found[n > 0 ? n : 0] = 0;
-    found[strcspn(found, "\n")] = 0;
-    return n > 0 && strcmp(found, serial) == 0;
-}
-
-static bool find_disk(const char *serial, char path[DEVICE_BYTES]) {
-    DIR *all = opendir("/sys/class/block");
-    bool found = false;
-    struct dirent *entry;
-    while (all != NULL && !found && (entry = readdir(all)) != NULL) {
-        found = entry->d_name[0] != '.' && has_serial(entry->d_name, serial);
-        if (found) {
-            snprintf(path, DEVICE_BYTES, "/dev/%s", entry->d_name);
-        }
-    }
-    if (all != NULL) {
-        closedir(all);
-    }
-    return found;
-}
-
 /* A disk may appear shortly after the root disk. */
 static bool await_disk(const char *serial, char path[DEVICE_BYTES]) {
     int64_t end = now_ms() + WAIT_MS;
     struct timespec step = {.tv_nsec = STEP_MS * 1000000L};
-    while (!find_disk(serial, path)) {
+    while (!block_with_serial(serial, path, DEVICE_BYTES)) {
         if (now_ms() > end) {
             return false;
         }
@@ -133,10 +105,15 @@ static const char *mount_folder(const char *tag, const char *path, bool read_onl
     if (!folders_make(path)) {
         return "cannot create the mount point";
     }
-    if (mount(tag, path, folder_type, MS_NODEV | (read_only ? MS_RDONLY : 0), NULL) == 0) {
-        return NULL;
+    int64_t end = now_ms() + WAIT_MS;
+    while (mount(tag, path, folder_type, MS_NODEV | (read_only ? MS_RDONLY : 0), NULL) < 0) {
+        /* EINVAL: the tag is unknown, perhaps because the kernel is still probing a new device. */
+        if (errno != EINVAL || now_ms() > end) {
+            return "the VM has no such virtio-fs device";
+        }
+        nanosleep(&(struct timespec){.tv_nsec = STEP_MS * 1000000L}, NULL);
     }
-    return errno == ENODEV ? "this guest's kernel has no virtiofs" : "the VM has no such virtio-fs device";
+    return NULL;
 }
 
 /* Returns NULL on success. Otherwise returns the problem and sets errno. */
@@ -170,6 +147,14 @@ static struct volume *find(const char *serial) {
     return NULL;
 }
 
+void volume_forget(const char *serial) {
+    struct volume *volume = find(serial);
+    if (volume != NULL) {
+        free(volume->path);
+        *volume = mounted[--count];
+    }
+}
+
 static void done(uint32_t stream) {
     send_frame(F_DONE, stream, NULL, 0);
 }
@@ -187,7 +172,8 @@ void volume_mount(const struct frame *frame) {
     } else if (known != NULL || count == MAX_VOLUMES) {
         fail(frame->stream, EBUSY, "the disk is already mounted, or too many volumes are mounted");
     } else {
-        const char *wrong = (tag != NULL ? mount_folder : mount_disk)(serial, path, read_only);
+        const char *wrong = hotplug_load(tag != NULL ? folder_type : disk_type);
+        wrong = wrong != NULL ? wrong : (tag != NULL ? mount_folder : mount_disk)(serial, path, read_only);
         if (wrong != NULL) {
             fail(frame->stream, errno, "%s", wrong);
         } else {

@@ -329,7 +329,7 @@ public final class GuestAgent implements AutoCloseable {
         return ask(operation, fields).thenAccept(answer -> {});
     }
 
-    private CompletableFuture<List<AgentFields.Field>> ask(int operation, AgentFields fields) {
+    CompletableFuture<List<AgentFields.Field>> ask(int operation, AgentFields fields) {
         return AgentCall.ask(connection, fields.add(AgentFields.OPERATION, operation));
     }
 

@@ -55,6 +55,10 @@ record ModuleTable(Map<String, String> files, List<String> lines) {
     /** Loaded if the VM has persistent memory. With the driver first, the kernel does not search for one. */
     private static final List<String> PERSISTENT = List.of("nd_pmem", "nd_e820");
 
+    /** Stay in the guest's memory as files until the host adds a device that needs them. */
+    private static final List<String> HOTPLUG =
+            List.of("virtio_mem", "virtio_balloon", "virtio_net", "virtiofs", "ext4");
+
     private static final String FILESYSTEM = "fs-";
 
     /** The agent's limit. */
@@ -84,6 +88,11 @@ record ModuleTable(Map<String, String> files, List<String> lines) {
         for (String name : PERSISTENT) {
             if (persistentMemory && kernel.has(name)) {
                 add(kernel, "persistent", name, files, lines);
+            }
+        }
+        for (String name : HOTPLUG) {
+            if (kernel.has(name)) {
+                add(kernel, "hotplug-" + name, name, files, lines);
             }
         }
         return new ModuleTable(files, lines);
