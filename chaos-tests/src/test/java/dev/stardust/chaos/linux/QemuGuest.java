@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.bench.Qmp;
 import dev.stardust.vm.agent.Execution;
@@ -38,8 +39,9 @@ final class QemuGuest implements AutoCloseable {
      *
      * @param folder an empty directory for its sockets and serial log
      * @param root the root disk, which is not modified
+     * @param options further options for QEMU
      */
-    static QemuGuest start(Path folder, Path kernel, Path initrd, Path root, String commandLine) throws IOException {
+    static QemuGuest start(Path folder, Path kernel, Path initrd, Path root, String commandLine, String... options) throws IOException {
         List<String> command = new ArrayList<>(List.of("qemu-system-x86_64", "-M", "q35,accel=tcg", "-cpu", "qemu64"));
         command.addAll(List.of("-m", "192", "-nodefaults", "-display", "none", "-no-reboot"));
         command.addAll(List.of("-kernel", kernel.toString(), "-initrd", initrd.toString()));
@@ -52,6 +54,7 @@ final class QemuGuest implements AutoCloseable {
         command.addAll(List.of("-netdev", "user,id=net"));
         command.addAll(List.of("-serial", "file:" + folder.resolve("serial.log")));
         command.addAll(List.of("-qmp", "unix:" + folder.resolve("qmp.sock") + ",server=on,wait=off"));
+        command.addAll(List.of(options));
         Process process = new ProcessBuilder(command)
                 .redirectErrorStream(true)
                 .redirectOutput(folder.resolve("qemu.log").toFile())
@@ -129,8 +132,17 @@ final class QemuGuest implements AutoCloseable {
     }
 
     void pressPowerButton() throws IOException {
+        execute("system_powerdown", Map.of());
+    }
+
+    /** Runs a command of QEMU's human monitor and returns its output. */
+    String monitor(String command) throws IOException {
+        return execute("human-monitor-command", Map.of("command-line", command)).asText();
+    }
+
+    private JsonNode execute(String command, Map<String, Object> arguments) throws IOException {
         try (Qmp qmp = new Qmp(folder.resolve("qmp.sock"))) {
-            qmp.execute("system_powerdown", Map.of());
+            return qmp.execute(command, arguments);
         }
     }
 
