@@ -26,7 +26,7 @@ final class HelpLayout {
     private record Group(String heading, String names) {}
 
     private static final List<Group> COMMAND_GROUPS = List.of(
-            new Group("Run VMs", "run exec attach console cp stop start restart kill wait rm balloon gc"),
+            new Group("Run VMs", "run exec attach console cp stop start restart kill wait rm update device balloon gc"),
             new Group("Observe VMs", "ps inspect logs port top stats events explain"),
             new Group("Save and copy VMs", "snapshot clone reset memory base pack bundle"),
             new Group("Manage images and storage", "image kernel secure-boot volume files prune"),
@@ -43,7 +43,7 @@ final class HelpLayout {
                     "--interactive --tty --env --env-file --workdir --user --entrypoint --init --stop-signal --stop-timeout"),
             new Group(
                     "Hardware options",
-                    "--memory --persistent-memory --cpus --cpu --hypervisor --balloon --console --rng --vsock"),
+                    "--memory --max-memory --persistent-memory --cpus --max-cpus --sockets --cpu --hypervisor --balloon --console --rng --vsock"),
             new Group("Storage options", "--volume --disk --disk-size --cd --tmpfs --read-only --secret"),
             new Group("Network options", "--net --publish --hostname --add-host --dns"),
             new Group(

@@ -3,6 +3,7 @@ package dev.stardust.ops.cli;
 import dev.stardust.ops.resource.FileMark;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Uploads;
+import dev.stardust.ops.resource.Vms;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -31,17 +32,29 @@ final class HostDirectoryPlacement {
         if (folder == null) {
             return;
         }
+        String here = localHost(client, folder);
+        Object wanted = vm.putIfAbsent("host", here);
+        if (wanted != null && !wanted.equals(here)) {
+            throw refused(folder, "--host places the VM on " + wanted + ". Omit --host");
+        }
+    }
+
+    /** Checks that an existing VM is on the host of the connected node, and that this node sees the directory. */
+    static void requireOnHostOf(ApiClient client, Object folder, String vm) {
+        String host = client.tree(Vms.GET, null, "", vm).path("host").asText();
+        if (!host.equals(localHost(client, folder))) {
+            throw refused(folder, "VM " + vm + " is on " + host + ". Run this command on that host");
+        }
+    }
+
+    private static String localHost(ApiClient client, Object folder) {
         if (!isHere(client, Path.of(folder.toString()))) {
             throw refused(
                     folder,
                     "the node at " + client.address()
                             + " runs on another machine or may not read it. Run this command on the node's host");
         }
-        String here = client.ask(Nodes.SELF, null).name();
-        Object wanted = vm.putIfAbsent("host", here);
-        if (wanted != null && !wanted.equals(here)) {
-            throw refused(folder, "--host places the VM on " + wanted + ". Omit --host");
-        }
+        return client.ask(Nodes.SELF, null).name();
     }
 
     private static CliException refused(Object folder, String why) {

@@ -204,6 +204,8 @@ public final class Main {
         all.put("exec", ExecCommand.class);
         all.put("attach", AttachCommand.class);
         all.put("cp", CopyCommand.class);
+        all.put("update", UpdateCommand.class);
+        all.put("device", DeviceCommand.class);
         all.put("balloon", BalloonCommand.class);
         all.put("memory", MemoryCommand.class);
         all.put("gc", GcCommand.class);

@@ -94,6 +94,27 @@ final class RunCommand implements Callable<Integer> {
     private Integer cpus;
 
     @Option(
+            names = "--max-cpus",
+            paramLabel = "N",
+            description =
+                    "Let 'stardust update' add vCPUs up to this total (default: at least 8). Must come before IMAGE.")
+    private Integer maxCpus;
+
+    @Option(
+            names = "--max-memory",
+            paramLabel = "SIZE",
+            description =
+                    "Let 'stardust update' add memory up to this total (default: at least 2GiB). Must come before IMAGE.")
+    private String maxMemory;
+
+    @Option(
+            names = "--sockets",
+            paramLabel = "N",
+            description =
+                    "Set the number of CPU sockets, each of which is a NUMA node (default: 1). Must come before IMAGE.")
+    private Integer sockets;
+
+    @Option(
             names = "--cpu",
             paramLabel = "MODEL",
             description = "Set the CPU model: host, x86-64-v2 or x86-64-v3. The last two allow migration between"
@@ -372,6 +393,9 @@ final class RunCommand implements Callable<Integer> {
             vm.put("secureBoot", true);
         }
         put(vm, "cpus", cpus);
+        put(vm, "maxCpus", maxCpus);
+        put(vm, "maxMemory", maxMemory);
+        put(vm, "sockets", sockets);
         put(vm, "cpu", cpu);
         put(vm, "hypervisor", hypervisor);
         put(vm, "host", host);

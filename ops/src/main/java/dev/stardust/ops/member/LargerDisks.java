@@ -1,6 +1,7 @@
 package dev.stardust.ops.member;
 
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.scheduler.actor.DiskResize;
@@ -106,7 +107,13 @@ public final class LargerDisks implements ResolvedSpec.Sizes {
         return restored.spec().base() == null ? growing.updated() : growing;
     }
 
-    private long sizeBytes(String manifest) {
+    /** Returns the manifest of a disk that holds only zeros. Blocks. */
+    public String blank(long sizeBytes) {
+        return larger(null, sizeBytes);
+    }
+
+    /** Returns the size of a disk. Blocks. */
+    public long sizeBytes(String manifest) {
         try {
             return ManifestStore.read(
                             ChunkId.ofHex(manifest), node.get().chunks().tier())
@@ -120,7 +127,11 @@ public final class LargerDisks implements ResolvedSpec.Sizes {
         RingTier chunks = node.get().chunks().tier();
         try {
             ChunkId made = ManifestStore.write(
-                    ManifestStore.read(ChunkId.ofHex(wanted.manifest()), chunks).sized(wanted.sizeBytes()), chunks);
+                    wanted.manifest() == null
+                            ? Manifest.builder(wanted.sizeBytes()).build()
+                            : ManifestStore.read(ChunkId.ofHex(wanted.manifest()), chunks)
+                                    .sized(wanted.sizeBytes()),
+                    chunks);
             chunks.sync();
             return made.hex();
         } catch (IOException e) {

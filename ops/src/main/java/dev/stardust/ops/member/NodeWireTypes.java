@@ -9,6 +9,7 @@ import dev.stardust.migration.actor.PeerWire;
 import dev.stardust.scheduler.actor.Deploy;
 import dev.stardust.scheduler.actor.Move;
 import dev.stardust.scheduler.actor.Remove;
+import dev.stardust.scheduler.actor.Resize;
 import dev.stardust.scheduler.actor.Scheduler;
 import dev.stardust.scheduler.actor.SchedulerV1;
 import dev.stardust.scheduler.collect.HostCollection;
@@ -70,6 +71,7 @@ final class NodeWireTypes {
                 .register("scheduler.deployed", 1, SchedulerV1.Deployed.class)
                 .register("scheduler.deploy", 2, Deploy.class)
                 .register("scheduler.move", 1, Move.class)
+                .register("scheduler.resize", 1, Resize.class)
                 .register("scheduler.remove", 1, Remove.class)
                 .register("scheduler.decided", 1, Scheduler.Decided.class)
                 .register("scheduler.follow", 1, Scheduler.Follow.class)

@@ -226,9 +226,7 @@ final class DeploymentRoutes {
         if (!vm.has("memory") && !vm.has("base")) {
             vm.put("memory", RUN_MEMORY);
         }
-        ObjectNode file = JsonNodeFactory.instance.objectNode().put("name", "run");
-        file.putArray("vms").add(vm);
-        DeploymentSpec spec = parseOne(file.toString());
+        DeploymentSpec spec = parseOne(vm);
         if (passes && spec.vms().get(0).rules().restart() != Rules.Restart.NEVER) {
             throw new ClusterException(
                     ErrorCode.USAGE,
@@ -248,9 +246,11 @@ final class DeploymentRoutes {
     }
 
     /** Errors name only the VM's fields and no lines, because the user wrote no file. */
-    private static DeploymentSpec parseOne(String text) {
+    static DeploymentSpec parseOne(ObjectNode vm) {
+        ObjectNode file = JsonNodeFactory.instance.objectNode().put("name", "run");
+        file.putArray("vms").add(vm);
         try {
-            return DeploymentSpec.parse("run.json", text);
+            return DeploymentSpec.parse("run.json", file.toString());
         } catch (SpecException e) {
             throw new ClusterException(
                     ErrorCode.USAGE,

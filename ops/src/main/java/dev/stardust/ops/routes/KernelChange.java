@@ -73,6 +73,7 @@ final class KernelChange {
                         picture.unchanged(Kind.VMS, vm),
                         picture.unchanged(Kind.PLACEMENTS, vm),
                         picture.unchanged(Kind.BOOKINGS, vm),
+                        picture.unchanged(Kind.RESIZES, vm),
                         picture.unchanged(Kind.MEMORIES, vm),
                         picture.unchanged(Kind.KERNELS, name),
                         picture.unchanged(Kind.ROLLOUTS, entry.deployment())),
@@ -110,6 +111,11 @@ final class KernelChange {
         if (picture.goingTo(vm).isPresent()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT, cannot + "it is being migrated. Try again when the migration has finished");
+        }
+        if (picture.find(Kind.RESIZES, vm).isPresent()) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    cannot + "its size or devices are being changed. Try again when that has finished");
         }
         if (entry.awaitsHost()
                 || picture.find(Kind.ROLLOUTS, entry.deployment())

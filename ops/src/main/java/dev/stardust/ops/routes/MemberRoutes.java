@@ -28,6 +28,7 @@ public final class MemberRoutes {
         new VolumeRoutes(node).addTo(routes);
         VmRoutes vms = new VmRoutes(node);
         vms.addTo(routes);
+        new ResizeRoutes(node).addTo(routes);
         new MemoryRoutes(node, vms).addTo(routes);
         new GuestGcRoutes(node).addTo(routes);
         DeploymentRoutes deployments = new DeploymentRoutes(node, vms);

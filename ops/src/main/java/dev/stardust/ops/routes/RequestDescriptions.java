@@ -9,6 +9,7 @@ import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Memories;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.resource.Resizes;
 import dev.stardust.ops.resource.SecureBoot;
 import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Upkeep;
@@ -64,6 +65,9 @@ final class RequestDescriptions {
             Map.entry(Nodes.READY, "cancel the drain of host %s"),
             Map.entry(Nodes.REMOVE, "remove host %s"),
             Map.entry(Nodes.LEAVE, "leave the cluster"),
+            Map.entry(Resizes.UPDATE, "resize VM %s"),
+            Map.entry(Resizes.ADD_DEVICE, "add a device to VM %s"),
+            Map.entry(Resizes.REMOVE_DEVICE, "remove a device from VM %s"),
             Map.entry(SecureBoot.TRUST, "trust a Secure Boot certificate"),
             Map.entry(SecureBoot.ADD_BUILD, "add a signed Stardust build"),
             Map.entry(SecureBoot.UNTRUST, "untrust certificate or build %s"),

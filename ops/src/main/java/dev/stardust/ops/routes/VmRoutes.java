@@ -141,7 +141,7 @@ final class VmRoutes {
         return StoredBootFile.named(file).isPresent() ? "the file in its bundle" : file;
     }
 
-    private static String image(Picture picture, String manifest) {
+    static String image(Picture picture, String manifest) {
         return picture.all(Kind.IMAGES).entrySet().stream()
                 .filter(image -> image.getValue().manifest().equals(manifest))
                 .map(Map.Entry::getKey)

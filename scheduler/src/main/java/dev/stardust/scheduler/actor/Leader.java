@@ -93,11 +93,32 @@ public final class Leader {
      * @param stored whether the work is stored in the cluster state, so that the next leader will resume it
      */
     public CompletionStage<Void> follow(Decision decision, Consumer<Progress> listener, BooleanSupplier stored) {
-        return follow(decision, listener, stored, 0, System.nanoTime());
+        return follow(
+                decision,
+                listener,
+                stored,
+                resumes -> resumes
+                        ? "the leader went down during the deploy. The next leader will resume the deploy, but has not done so yet: see 'stardust node ls' and 'stardust deployment ls'"
+                        : "the leader went down during the deploy: check which VMs are running with 'stardust ps', then deploy again to finish");
+    }
+
+    /**
+     * Follows work other than a deploy to the next leader.
+     *
+     * @param lost returns the error for a leader that went down, given whether the work is still stored
+     */
+    public CompletionStage<Void> follow(
+            Decision decision, Consumer<Progress> listener, BooleanSupplier stored, Function<Boolean, String> lost) {
+        return follow(decision, listener, stored, lost, 0, System.nanoTime());
     }
 
     private CompletionStage<Void> follow(
-            Decision decision, Consumer<Progress> listener, BooleanSupplier stored, int unanswered, long answeredNs) {
+            Decision decision,
+            Consumer<Progress> listener,
+            BooleanSupplier stored,
+            Function<Boolean, String> lost,
+            int unanswered,
+            long answeredNs) {
         // Limits the polling rate, because an older scheduler responds immediately.
         CompletionStage<Void> due = Hosts.later(FOLLOW_EVERY, () -> CompletableFuture.completedStage(null));
         return hosts.<Scheduler.Command, Progress>ask(
@@ -118,20 +139,14 @@ public final class Leader {
                             Decision next = patient && !waits ? decision : atLeader;
                             return Hosts.later(
                                     waits ? RETRY : FOLLOW_EVERY,
-                                    () -> follow(next, listener, stored, unanswered + 1, answeredNs));
+                                    () -> follow(next, listener, stored, lost, unanswered + 1, answeredNs));
                         }
                         if (waits) {
-                            throw new ClusterException(
-                                    ErrorCode.TIMEOUT,
-                                    "the leader went down during the deploy. The next leader will resume the deploy, but has"
-                                            + " not done so yet: see 'stardust node ls' and 'stardust deployment ls'");
+                            throw new ClusterException(ErrorCode.TIMEOUT, lost.apply(true));
                         }
                     }
                     if (failure != null || !progress.known()) {
-                        throw new ClusterException(
-                                ErrorCode.TIMEOUT,
-                                "the leader went down during the deploy: check which VMs are running with 'stardust ps',"
-                                        + " then deploy again to finish");
+                        throw new ClusterException(ErrorCode.TIMEOUT, lost.apply(false));
                     }
                     if (progress.ended() && progress.code() != null) {
                         throw new ClusterException(progress.code(), progress.message());
@@ -140,7 +155,7 @@ public final class Leader {
                     if (progress.ended()) {
                         return CompletableFuture.<Void>completedFuture(null);
                     }
-                    return due.thenCompose(now -> follow(decision, listener, stored, 0, System.nanoTime()));
+                    return due.thenCompose(now -> follow(decision, listener, stored, lost, 0, System.nanoTime()));
                 })
                 .thenCompose(stage -> stage);
     }

@@ -133,6 +133,7 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
                         Kind.PLACEMENTS,
                         Kind.MIGRATIONS,
                         Kind.BOOKINGS,
+                        Kind.RESIZES,
                         Kind.GUARDS,
                         Kind.ARRIVALS,
                         Kind.GC_STATS,

@@ -69,15 +69,6 @@ final class RolloutExecutor {
         }
     }
 
-    /** A host died, restarted or lost the VM while a request to it was open. */
-    private static final class HostGone extends RuntimeException {
-        private static final long serialVersionUID = 1L;
-
-        HostGone(String host) {
-            super("its host " + host + " went down or restarted");
-        }
-    }
-
     private final Catalog catalog;
     private final HostDesk hosts;
     private final Rollout rollout;
@@ -421,7 +412,7 @@ final class RolloutExecutor {
         }
 
         private CompletionStage<VmReply> unanswered(Picture asked, Throwable failure) {
-            boolean hostGone = Causes.of(failure) instanceof HostGone;
+            boolean hostGone = Causes.of(failure) instanceof HostWatch.HostGone;
             // A dead host is unreachable for a while before its lease ends.
             if (hostGone || (!repeated && asked.vms().get(step.vm()).failsOver())) {
                 repeat();
@@ -443,23 +434,12 @@ final class RolloutExecutor {
         }
     }
 
-    /** Sends a request to the VM's host. Fails with {@link HostGone} as soon as that host goes down or restarts. */
+    /** Sends a request to the VM's host. Fails with {@link HostWatch.HostGone} as soon as that host goes down or restarts. */
     private CompletionStage<VmReply> ask(
             Step step, Picture picture, Function<ActorRef<VmReply>, HostActor.Command> message) {
         String host = picture.placements().getOrDefault(step.vm(), step.place()).host();
-        CompletableFuture<VmReply> reply = hosts.ask(host, startTimeout, "starting VM " + step.vm(), message)
-                .toCompletableFuture();
-        failWithHost(picture, host, reply);
-        return reply;
-    }
-
-    private void failWithHost(Picture asked, String host, CompletableFuture<VmReply> reply) {
-        if (!catalog.now().find(Kind.ALIVE, host).equals(asked.find(Kind.ALIVE, host))) {
-            reply.completeExceptionally(new HostGone(asked.hostName(host)));
-        } else if (!reply.isDone()) {
-            CompletableFuture.delayedExecutor(WATCH_EVERY.toMillis(), TimeUnit.MILLISECONDS)
-                    .execute(() -> failWithHost(asked, host, reply));
-        }
+        return HostWatch.watching(
+                catalog, picture, host, hosts.ask(host, startTimeout, "starting VM " + step.vm(), message));
     }
 
     private CompletionStage<VmReply> start(Step step, Picture picture) {

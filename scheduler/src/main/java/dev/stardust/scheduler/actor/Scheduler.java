@@ -246,6 +246,15 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 throw new IllegalStateException("this node is not the leader");
             }
             WishPlan plan = request.plan(picture, id);
+            picture.all(Kind.RESIZES).keySet().stream()
+                    .filter(plan.vms()::contains)
+                    .findFirst()
+                    .ifPresent(vm -> {
+                        throw new ClusterException(
+                                ErrorCode.CONFLICT,
+                                "VM " + vm
+                                        + " is busy: its size or devices are being changed. Wait for that to finish, and try again");
+                    });
             plan.vms().stream()
                     .filter(vm -> taken.contains(vm) || isRollingOut(picture, vm))
                     .findFirst()
@@ -281,6 +290,16 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                             rollout.id(),
                             events,
                             getContext().getSystem().ignoreRef()));
+                }
+            });
+            Picture picture = catalog.now();
+            picture.all(Kind.RESIZES).forEach((vm, resize) -> {
+                boolean reachable = picture.find(Kind.PLACEMENTS, vm)
+                        .filter(place -> picture.living().contains(place.host()))
+                        .isPresent();
+                if (reachable && !busy.containsKey(resize.id())) {
+                    queue.add(new ResumeResize(
+                            resize, events, getContext().getSystem().ignoreRef()));
                 }
             });
         } catch (ClusterException e) {

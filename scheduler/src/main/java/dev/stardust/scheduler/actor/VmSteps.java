@@ -12,6 +12,7 @@ import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.PersistentMemory;
+import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
 import java.util.List;
@@ -65,6 +66,9 @@ final class VmSteps {
         Placement place = picture.placements().get(name);
         if (wanted.spec().extras().persistentMemory() != null) {
             picture.requireLevel(HostEntry.PERSISTENT_MEMORY_LEVEL);
+        }
+        if (!wanted.spec().extras().shape().equals(Shape.DEFAULT)) {
+            picture.requireLevel(HostEntry.HOTPLUG_LEVEL);
         }
         if (before == null) {
             requireNewVolumes(wanted);

@@ -57,6 +57,7 @@ final class BootPlan {
         boolean resumesMemory = vm.spec().base() != null;
         if (entry == null
                 || resumesMemory
+                || picture.find(Kind.RESIZES, vm.name()).isPresent()
                 || entry.deployment().isEmpty()
                 || !picture.isAt(vm.name(), host, vm.epoch())
                 || !entry.spec().isSameVm(vm.spec())) {

@@ -266,6 +266,7 @@ public final class FailoverPlan {
                 Kind.ARRIVALS.put(vm, new ArrivalEntry(next.epoch(), step.words())),
                 Kind.MIGRATIONS.delete(vm),
                 Kind.BOOKINGS.delete(vm),
+                Kind.RESIZES.delete(vm),
                 Kind.LEFT_BEHIND.put(
                         source + "/" + vm, Long.toString(step.from().epoch()))));
         for (VolumeMount volume : step.entry().spec().extras().volumes()) {

@@ -105,7 +105,7 @@ public record HostView(
                 return;
             }
             String host = placement.host();
-            used.merge(host, picture.costMib(entry, host), Integer::sum);
+            used.merge(host, picture.reservedMib(entry, host), Integer::sum);
             picture.goingTo(vm).filter(to -> !to.equals(host)).ifPresent(to -> {
                 used.merge(to, picture.costMib(entry, to), Integer::sum);
                 join(groups, to, entry.group());

@@ -65,6 +65,7 @@ public final class Kind<T> {
     public static final Kind<Quota> QUOTAS = json("quotas/", Quota.class);
 
     public static final Kind<VmEntry> VMS = json("vms/", VmEntry.class);
+    public static final Kind<ResizeEntry> RESIZES = json("resizes/", ResizeEntry.class);
     public static final Kind<Placement> PLACEMENTS = json(Placement.PREFIX, Placement.class);
 
     /** Capacity reservations on the target hosts of VMs that are about to move. */
@@ -134,6 +135,7 @@ public final class Kind<T> {
             PLANS,
             QUOTAS,
             VMS,
+            RESIZES,
             PLACEMENTS,
             BOOKINGS,
             MIGRATIONS,

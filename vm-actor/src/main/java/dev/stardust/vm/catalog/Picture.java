@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.pcollections.HashPMap;
 import org.pcollections.HashTreePMap;
 import org.pcollections.TreePMap;
@@ -344,6 +345,21 @@ public final class Picture {
         return vm.spec().costMib(on == null ? Hypervisor.AUTO : on.runs(vm.spec()));
     }
 
+    /** Returns the specs whose resources a VM holds: its own, and that of a change in progress. */
+    public Stream<ResolvedSpec> reservedBy(VmEntry vm) {
+        return Stream.concat(
+                Stream.of(vm.spec()),
+                find(Kind.RESIZES, vm.spec().name())
+                        .map(resize -> resize.wanted().spec())
+                        .stream());
+    }
+
+    /** Like {@link #costMib}, but for the larger size while the VM is being resized. */
+    public int reservedMib(VmEntry vm, String host) {
+        ResizeEntry resize = all(Kind.RESIZES).get(vm.spec().name());
+        return Math.max(costMib(vm, host), resize == null ? 0 : costMib(resize.wanted(), host));
+    }
+
     /** Returns why a host cannot run a VM; see {@link HostEntry#unfitFor}. */
     public Optional<String> unfit(VmEntry vm, String host) {
         return find(Kind.HOSTS, host).flatMap(on -> on.unfitFor(vm.spec()));
@@ -352,7 +368,8 @@ public final class Picture {
     /** Returns the VMs that mount a volume, running or not. */
     public List<String> usersOf(String volume) {
         return vms().entrySet().stream()
-                .filter(vm -> vm.getValue().spec().extras().volumes().stream()
+                .filter(vm -> reservedBy(vm.getValue())
+                        .flatMap(spec -> spec.extras().volumes().stream())
                         .anyMatch(has -> has.name().equals(volume)))
                 .map(Map.Entry::getKey)
                 .toList();

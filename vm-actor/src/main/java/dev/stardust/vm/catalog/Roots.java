@@ -95,6 +95,8 @@ public final class Roots {
             if (vm.revision() != null && vm.revision().grownDisks() != null) {
                 add(vm.revision().grownDisks(), vm.spec().linux(), who);
             }
+        } else if (value instanceof ResizeEntry resize) {
+            add(resize.wanted(), Kind.VMS, who);
         } else if (value instanceof RolloutEntry.Step step) {
             add(step.other(), Kind.VMS, who);
         } else if (value instanceof SnapshotEntry snapshot) {

@@ -3,6 +3,7 @@ package dev.stardust.vm.catalog;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.PersistentMemory;
+import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -145,6 +146,57 @@ public final class SpecChange {
         return differences(has, next.hypervisor() == Hypervisor.AUTO ? next.on(has.hypervisor()) : next);
     }
 
+    /**
+     * Returns {@code vm} on these disks, with the vCPUs, memory, shape, networks and mounts of {@code other}. The result boots, because saved memory fits only the machine that it was saved from.
+     */
+    public static ResolvedSpec withResourcesOf(ResolvedSpec vm, ResolvedSpec other, List<ResolvedSpec.Disk> disks) {
+        List<VolumeMount> volumes = other.extras().volumes().stream()
+                .map(mount -> vm.extras().volumes().stream()
+                        .filter(had -> had.name().equals(mount.name()))
+                        .findFirst()
+                        .map(had -> mount.now(had.content()).sized(had.sizeMib()))
+                        .orElse(mount.now(null)))
+                .toList();
+        List<ResolvedSpec.Nic> nics = new ArrayList<>(other.networks());
+        List<ResolvedSpec.Nic> addressed = keepingAddresses(other, vm).networks();
+        for (int i = 0; i < Math.min(nics.size(), addressed.size()); i++) {
+            // The addresses that a host assigned are no change.
+            if (addressed.get(i).equals(nics.get(i))) {
+                nics.set(i, vm.networks().get(i));
+            }
+        }
+        return vm.booting()
+                .sized(other.cpus().count(), other.memoryMib())
+                .withSystem(disks, vm.linux(), vm.workload())
+                .withNetworks(nics)
+                .withExtras(vm.extras()
+                        .withVolumes(volumes)
+                        .withFolders(other.extras().folders())
+                        .withShape(other.extras().shape())
+                        .withHardware(null));
+    }
+
+    /** Returns an earlier state of a VM with the resources that the VM has {@code now}. The disks that it had then keep their content and size. */
+    public static ResolvedSpec withResourcesOf(ResolvedSpec earlier, ResolvedSpec now) {
+        List<ResolvedSpec.Disk> disks = new ArrayList<>(now.disks());
+        for (int i = 0; i < Math.min(disks.size(), earlier.disks().size()); i++) {
+            if (i == 0 || disks.get(i).origin().equals(earlier.disks().get(i).origin())) {
+                disks.set(i, earlier.disks().get(i));
+            }
+        }
+        return withResourcesOf(earlier, now, disks);
+    }
+
+    /** Returns the fields that differ after {@link #withResourcesOf}, where a disk with another manifest has grown. */
+    public static List<String> resourceDifferences(ResolvedSpec before, ResolvedSpec after) {
+        ResolvedSpec grown = onSameImages(before.booting(), after);
+        Set<String> fields = new TreeSet<>(differences(grown, keepingAddresses(grown, after.booting())));
+        if (!grown.disks().equals(before.disks())) {
+            fields.add(DISK_SIZE);
+        }
+        return List.copyOf(fields);
+    }
+
     /** Whether a writable disk would become read-only, which would hide the VM's writes. */
     public static boolean hidesWrites(ResolvedSpec before, ResolvedSpec wanted) {
         for (int i = 0; i < Math.min(before.disks().size(), wanted.disks().size()); i++) {
@@ -173,7 +225,10 @@ public final class SpecChange {
 
     /** Whether the VM that a host created as {@code made} satisfies {@code wanted}. */
     public static boolean isMade(ResolvedSpec made, ResolvedSpec wanted) {
-        ResolvedSpec has = made.asWanted();
+        // After a live change the entry no longer names the saved memory that the VM resumed.
+        ResolvedSpec has = wanted.base() == null && made.extras().hardware() != null
+                ? made.asWanted().booting()
+                : made.asWanted();
         // A VM that has rebooted since it resumed saved memory no longer refers to that memory.
         ResolvedSpec same = keepingAddresses(has, has.base() == null ? wanted.booting() : wanted);
         return differences(has, same.hypervisor() == Hypervisor.AUTO ? same.on(has.hypervisor()) : same)
@@ -198,6 +253,7 @@ public final class SpecChange {
                 different.add(SAVED_STATE.contains(field) ? savedState : FILE_FIELD_NAMES.getOrDefault(field, field));
             }
         }
+        different.addAll(before.extras().shape().differences(after.extras().shape()));
         return List.copyOf(different);
     }
 
@@ -213,6 +269,7 @@ public final class SpecChange {
         TreeSet<String> devices = new TreeSet<>();
         old.fieldNames().forEachRemaining(devices::add);
         now.fieldNames().forEachRemaining(devices::add);
+        devices.remove("shape");
         devices.remove("hardware"); // The host chooses it at each boot.
         for (String device : devices) {
             if (!old.path(device).equals(now.path(device))) {

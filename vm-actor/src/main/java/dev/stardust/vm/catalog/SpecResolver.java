@@ -9,6 +9,7 @@ import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.EditDistance;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.Workload;
 import java.util.ArrayList;
@@ -106,7 +107,7 @@ final class SpecResolver {
                 null);
     }
 
-    private static Disk disk(String vm, VmSpec.Disk disk, ImageEntry image, boolean roomy, Sizes sizes) {
+    static Disk disk(String vm, VmSpec.Disk disk, ImageEntry image, boolean roomy, Sizes sizes) {
         long usual = roomy && !disk.readOnly() ? DEFAULT_ROOT_BYTES : 0;
         long wanted = disk.sizeMib() == null ? Math.max(usual, image.sizeBytes()) : (long) disk.sizeMib() << 20;
         if (wanted < image.sizeBytes()) {
@@ -132,6 +133,12 @@ final class SpecResolver {
                     ErrorCode.USAGE,
                     "VM " + spec.name()
                             + " has persistent memory, so it must boot from a Linux image with the guest agent, not from a kernel file or a CD: 'stardust image ls' shows which images boot");
+        }
+        if (start == null && !spec.extras().shape().equals(Shape.DEFAULT)) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "VM " + spec.name()
+                            + " sets maxCpus, maxMemory or sockets, so it must boot from a Linux image with the guest agent: 'stardust image ls' shows which images boot");
         }
         boolean forAgent =
                 !spec.workload().equals(Workload.OF_IMAGE) || spec.extras().mounts();

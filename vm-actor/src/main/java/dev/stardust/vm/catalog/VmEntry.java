@@ -30,6 +30,7 @@ import java.util.TreeSet;
  * @param rules the restart policy and placement constraints, or null
  * @param revision the revision of its deployment that it runs; null if it has no deployment or an older version
  *     wrote the entry
+ * @param drift the fields that {@code update} or {@code device} changed since the VM was created or deployed, or null
  */
 public record VmEntry(
         ResolvedSpec spec,
@@ -43,7 +44,29 @@ public record VmEntry(
         ResolvedSpec first,
         SnapshotPolicy snapshots,
         Rules rules,
-        VmRevision revision) {
+        VmRevision revision,
+        List<String> drift) {
+    public VmEntry {
+        drift = drift == null || drift.isEmpty() ? null : List.copyOf(new TreeSet<>(drift));
+    }
+
+    /** An entry without drift. */
+    public VmEntry(
+            ResolvedSpec spec,
+            String deployment,
+            String host,
+            String asked,
+            String command,
+            Map<String, String> labels,
+            Boolean passing,
+            String at,
+            ResolvedSpec first,
+            SnapshotPolicy snapshots,
+            Rules rules,
+            VmRevision revision) {
+        this(spec, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, revision, null);
+    }
+
     /** An entry without a revision. */
     public VmEntry(
             ResolvedSpec spec,
@@ -103,29 +126,43 @@ public record VmEntry(
 
     public VmEntry with(ResolvedSpec other) {
         return new VmEntry(
-                other, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, revision);
+                other, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, revision, drift);
     }
 
     /** Returns a copy with other labels. */
     public VmEntry labelled(Map<String, String> others) {
         return new VmEntry(
-                spec, deployment, host, asked, command, others, passing, at, first, snapshots, rules, revision);
+                spec, deployment, host, asked, command, others, passing, at, first, snapshots, rules, revision, drift);
     }
 
     /** Returns a copy with another snapshot schedule, or with none if {@code other} is null. */
     public VmEntry scheduled(SnapshotPolicy other) {
-        return new VmEntry(spec, deployment, host, asked, command, labels, passing, at, first, other, rules, revision);
+        return new VmEntry(
+                spec, deployment, host, asked, command, labels, passing, at, first, other, rules, revision, drift);
     }
 
     /** Returns a copy that is removed when the VM exits. */
     public VmEntry thatPasses() {
-        return new VmEntry(spec, deployment, host, asked, command, labels, true, at, first, snapshots, rules, revision);
+        return new VmEntry(
+                spec, deployment, host, asked, command, labels, true, at, first, snapshots, rules, revision, drift);
     }
 
     /** Returns a copy whose latest snapshot is {@code snapshot}. */
     public VmEntry at(String snapshot) {
         return new VmEntry(
-                spec, deployment, host, asked, command, labels, passing, snapshot, first, snapshots, rules, revision);
+                spec,
+                deployment,
+                host,
+                asked,
+                command,
+                labels,
+                passing,
+                snapshot,
+                first,
+                snapshots,
+                rules,
+                revision,
+                drift);
     }
 
     /** Returns this VM restored to a snapshot. If the snapshot has no memory, a VM of a deployment boots its current revision. */
@@ -147,7 +184,19 @@ public record VmEntry(
     /** Returns this entry for a VM that runs {@code restored}. The present spec becomes {@link #first}. */
     public VmEntry restoredAs(ResolvedSpec restored) {
         return new VmEntry(
-                restored, deployment, host, asked, command, labels, passing, at, spec, snapshots, rules, revision);
+                restored,
+                deployment,
+                host,
+                asked,
+                command,
+                labels,
+                passing,
+                at,
+                spec,
+                snapshots,
+                rules,
+                revision,
+                drift);
     }
 
     /** Returns the fields in which a VM of a deployment may differ from the revision that it boots; empty if it runs that revision. */
@@ -247,12 +296,57 @@ public record VmEntry(
         return first == null
                 ? this
                 : new VmEntry(
-                        first, deployment, host, asked, command, labels, passing, at, null, snapshots, rules, revision);
+                        first,
+                        deployment,
+                        host,
+                        asked,
+                        command,
+                        labels,
+                        passing,
+                        at,
+                        null,
+                        snapshots,
+                        rules,
+                        revision,
+                        drift);
     }
 
     /** Returns this entry with another revision, or with none if {@code other} is null. */
     public VmEntry running(VmRevision other) {
-        return new VmEntry(spec, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, other);
+        return new VmEntry(
+                spec, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, other, drift);
+    }
+
+    /** Returns a copy with another {@link #drift}. */
+    public VmEntry withDrift(List<String> fields) {
+        return new VmEntry(
+                spec, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, revision, fields);
+    }
+
+    /** Whether {@link #drift} lists that field. */
+    public boolean hasDrifted(String field) {
+        return drift != null && drift.contains(field);
+    }
+
+    /** Returns this entry after its host gave the VM the size and devices of {@code actual}. A reset keeps them too. */
+    public VmEntry resized(ResolvedSpec actual) {
+        ResolvedSpec next =
+                SpecChange.withResourcesOf(spec, actual, actual.asWanted().disks());
+        List<String> fields = new ArrayList<>(SpecChange.resourceDifferences(spec, next));
+        if (fields.isEmpty()) {
+            return this;
+        }
+        VmEntry changed = with(next);
+        if (first != null) {
+            ResolvedSpec made = SpecChange.withResourcesOf(first, next);
+            fields.addAll(SpecChange.resourceDifferences(first, made));
+            changed = with(made).restoredAs(next);
+        }
+        if (grownDisks() != null && !manifests(next).equals(manifests(spec))) {
+            changed = changed.running(revision.growing(null));
+        }
+        fields.addAll(drift == null ? List.of() : drift);
+        return changed.withDrift(fields);
     }
 
     public String group() {
@@ -262,7 +356,7 @@ public record VmEntry(
     /** Returns a copy with other rules, or with none if {@code others} is null. */
     public VmEntry under(Rules others) {
         return new VmEntry(
-                spec, deployment, host, asked, command, labels, passing, at, first, snapshots, others, revision);
+                spec, deployment, host, asked, command, labels, passing, at, first, snapshots, others, revision, drift);
     }
 
     /** Returns the rules, or the defaults if none are set. */

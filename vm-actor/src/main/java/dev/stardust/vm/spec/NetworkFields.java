@@ -9,7 +9,7 @@ import java.util.regex.Pattern;
 
 /** Parses the {@code networks} field of a VM in a deployment file. */
 final class NetworkFields {
-    private static final int MAX_NETWORKS = 4;
+
     private static final int MAX_PORTS = 16;
     private static final int MIN_MTU = 576;
     private static final int MAX_MTU = 9000;
@@ -26,7 +26,7 @@ final class NetworkFields {
      * @param replicated whether the entry has a {@code count}; replicas cannot share a MAC address or a host port
      */
     static List<VmSpec.Network> read(FieldReader vm, boolean replicated) {
-        List<Node> nodes = vm.list("networks", MAX_NETWORKS);
+        List<Node> nodes = vm.list("networks", VmLimits.MAX_NETWORKS);
         List<VmSpec.Network> networks = new ArrayList<>();
         for (int i = 0; i < nodes.size(); i++) {
             networks.add(

@@ -55,7 +55,7 @@ final class PersistentMemoryFields {
                     "size and reserve add up to " + (size + reserve) + "MiB, so the regions can reach the max of " + max
                             + "MiB only with memory from the balloon: add the balloon device, or omit 'reserve'");
         }
-        int neededMib = BOOT_MIB + max / PAGE_STRUCTURE_DIVISOR;
+        int neededMib = neededMib(max);
         if (memoryMib < neededMib) {
             vm.error(
                     "memory",
@@ -63,6 +63,11 @@ final class PersistentMemoryFields {
                             + "MiB of persistent memory: set at least " + neededMib + "MiB");
         }
         return new PersistentMemory(size, max, reserve, replicated, saveEveryS, secureBoot, null);
+    }
+
+    /** Returns the RAM that Linux needs to boot with that much persistent memory. */
+    static int neededMib(int maxMib) {
+        return BOOT_MIB + maxMib / PAGE_STRUCTURE_DIVISOR;
     }
 
     private static int saveEveryS(FieldReader in) {

@@ -2,7 +2,9 @@ package dev.stardust.vm.spec;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * A VM's hotplug limits and topology, as the user chose them. Unlike {@link Hardware}, they outlast a boot.
@@ -78,5 +80,23 @@ public record Shape(
             others.add(device);
         }
         return new Shape(maxCpus, maxMemoryMib, sockets, socketCpus, nodeMemoryMib, others);
+    }
+
+    /** Returns the fields of a deployment file in which two shapes differ. */
+    public List<String> differences(Shape other) {
+        Stream<String> settings = Map.of(
+                        "maxCpus", maxCpus == other.maxCpus,
+                        "maxMemory", maxMemoryMib == other.maxMemoryMib,
+                        "sockets", sockets == other.sockets,
+                        "cpus", socketCpus.equals(other.socketCpus),
+                        "memory", nodeMemoryMib.equals(other.nodeMemoryMib))
+                .entrySet()
+                .stream()
+                .filter(same -> !same.getValue())
+                .map(Map.Entry::getKey);
+        Stream<String> devices = Stream.concat(detached.stream(), other.detached.stream())
+                .filter(device -> isAttached(device) != other.isAttached(device))
+                .map(device -> device.startsWith("disk-") ? "disks" : "networks");
+        return Stream.concat(settings, devices).sorted().distinct().toList();
     }
 }

@@ -29,7 +29,6 @@ final class VmFields {
 
     private static final int MAX_NAME_LENGTH = 40;
     private static final int MAX_COUNT = 1_000;
-    private static final int MAX_DISKS = 8;
 
     /** The maximum size of a writable disk. */
     private static final int MOST_DISK_MIB = 4 << 20;
@@ -86,7 +85,8 @@ final class VmFields {
         VolumeFields mounts = VolumeFields.read(in, in.has("count"));
         PersistentMemory persistent = PersistentMemoryFields.read(
                 in, memoryMib, devices.get("balloon").asBoolean());
-        Extras extras = new Extras(devices, mounts.volumes(), mounts.folders(), persistent);
+        Extras extras = new Extras(devices, mounts.volumes(), mounts.folders(), persistent)
+                .withShape(VmLimits.readShape(in, cpus.count(), memoryMib));
         Rules rules = Rules.read(in);
         boolean strict =
                 in.text("isolation", "shared", ISOLATION, "shared or strict").equals("strict");
@@ -252,7 +252,7 @@ final class VmFields {
                     "diskSize",
                     "applies to the disk created from 'image': set 'image', or set 'size' on an entry of 'disks'");
         }
-        List<Node> more = in.list("disks", MAX_DISKS - disks.size());
+        List<Node> more = in.list("disks", VmLimits.MAX_DISKS - disks.size());
         for (int i = 0; i < more.size(); i++) {
             FieldReader disk = new FieldReader(in.errors(), in.path("disks[" + i + "]"), more.get(i));
             String of = disk.requiredText("image", NAME, "an image name");

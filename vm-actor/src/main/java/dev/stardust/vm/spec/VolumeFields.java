@@ -13,7 +13,7 @@ import java.util.regex.Pattern;
  * @param folders host directories
  */
 record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
-    private static final int MAX_VOLUMES = 8;
+
     private static final Pattern DURABILITY = Pattern.compile("local|replicated");
     private static final Pattern ANY = Pattern.compile("[^\\x00]{0,4096}");
 
@@ -26,7 +26,7 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
         VolumeFields all = new VolumeFields(new ArrayList<>(), new ArrayList<>());
         Set<String> names = new HashSet<>();
         Set<String> paths = new HashSet<>();
-        List<Node> nodes = in.list("volumes", MAX_VOLUMES);
+        List<Node> nodes = in.list("volumes", VmLimits.MAX_MOUNTS);
         for (int i = 0; i < nodes.size(); i++) {
             FieldReader fields = new FieldReader(in.errors(), in.path("volumes[" + i + "]"), nodes.get(i));
             String path;

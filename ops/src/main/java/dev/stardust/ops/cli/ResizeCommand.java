@@ -1,0 +1,56 @@
+package dev.stardust.ops.cli;
+
+import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.resource.Resizes;
+import dev.stardust.ops.resource.Resizes.Resized;
+import java.io.PrintWriter;
+import java.util.List;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** Base class for the commands that change a VM's size or devices. */
+abstract class ResizeCommand extends ResultCommand<Resized> {
+    @Parameters(index = "0", paramLabel = "VM", description = "Name of the VM.")
+    String vm;
+
+    @Option(
+            names = "--timeout",
+            paramLabel = "SECONDS",
+            description = "Wait this long for the guest at each step (default: 30).")
+    Integer timeoutS;
+
+    @Spec
+    private CommandSpec command;
+
+    /** Runs the change. If it needs a restart, the error ends with the commands for that. */
+    final <Q> Resized change(ApiClient client, Operation<Q, Resized> operation, Q request) {
+        try {
+            return RunErrors.withOptionNames(() -> Jobs.result(client, operation, request, "", vm));
+        } catch (CliException e) {
+            if (!e.getMessage().endsWith(Resizes.RESTART_ADVICE)) {
+                throw e;
+            }
+            String typed = command.root().commandLine().getParseResult().originalArgs().stream()
+                    .map(ResizeCommand::quoted)
+                    .collect(Collectors.joining(" "));
+            throw new CliException(
+                    e.exitCode(),
+                    e.getMessage() + ":\n  stardust stop " + vm + " && stardust " + typed + " && stardust start " + vm);
+        }
+    }
+
+    private static String quoted(String argument) {
+        return argument.matches("[\\w./:,=@-]+") ? argument : "'" + argument.replace("'", "'\\''") + "'";
+    }
+
+    /** Returns the line to print if the host reported no steps, as for a stopped VM. */
+    abstract String summary(Resized result);
+
+    @Override
+    final void show(PrintWriter out, Resized result) {
+        (result.steps().isEmpty() ? List.of(summary(result)) : result.steps()).forEach(out::println);
+    }
+}

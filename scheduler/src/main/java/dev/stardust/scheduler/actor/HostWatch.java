@@ -1,0 +1,36 @@
+package dev.stardust.scheduler.actor;
+
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+
+/** Fails a request to a host as soon as that host goes down or restarts, long before the request would time out. */
+final class HostWatch {
+    private static final long INTERVAL_MS = 300;
+
+    /** A host died or restarted while a request to it was open. */
+    static final class HostGone extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+
+        HostGone(String host) {
+            super("its host " + host + " went down or restarted");
+        }
+    }
+
+    private HostWatch() {}
+
+    /** @param asked the cluster state at the time of the request */
+    static <R> CompletionStage<R> watching(Catalog catalog, Picture asked, String host, CompletionStage<R> request) {
+        CompletableFuture<R> reply = request.toCompletableFuture();
+        if (!catalog.now().find(Kind.ALIVE, host).equals(asked.find(Kind.ALIVE, host))) {
+            reply.completeExceptionally(new HostGone(asked.hostName(host)));
+        } else if (!reply.isDone()) {
+            CompletableFuture.delayedExecutor(INTERVAL_MS, TimeUnit.MILLISECONDS)
+                    .execute(() -> watching(catalog, asked, host, reply));
+        }
+        return reply;
+    }
+}

@@ -1,0 +1,202 @@
+package dev.stardust.scheduler.actor;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ClusterMessage;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.scheduler.placement.Decision;
+import dev.stardust.scheduler.placement.Demand;
+import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.scheduler.placement.Placer;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Quota;
+import dev.stardust.vm.catalog.ResizeEntry;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.spec.VolumeMount;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.apache.pekko.actor.typed.ActorRef;
+
+/**
+ * A scheduler request to change a VM's size or devices without a restart. The plan reserves the new resources, and {@link ResizeExecutor} has the host apply them. Internal: not part of the supported API.
+ *
+ * @param packedVms the entry that the change is based on, and the wanted entry
+ * @param timeoutS how long the guest may take for each step
+ */
+public record Resize(byte[] packedVms, int timeoutS, ActorRef<Scheduler.Decided> replyTo)
+        implements SchedulerRequest, ClusterMessage {
+    /** Creates a request, which is refused if the VM no longer has the spec of {@code before}. */
+    public static Resize of(VmEntry before, VmEntry wanted, int timeoutS, ActorRef<Scheduler.Decided> replyTo) {
+        return new Resize(CompressedVmList.of(List.of(before, wanted)), timeoutS, replyTo);
+    }
+
+    @Override
+    public boolean isLong() {
+        return true;
+    }
+
+    @Override
+    public WishPlan plan(Picture picture) {
+        return plan(picture, newId());
+    }
+
+    @Override
+    public WishPlan plan(Picture picture, String id) {
+        List<VmEntry> both = CompressedVmList.open(packedVms);
+        String vm = both.get(0).spec().name();
+        String host = picture.requireAlive(vm);
+        VmEntry before = picture.vms().get(vm);
+        requireIdle(picture, before, both.get(0));
+        VmEntry wanted = withVolumesPlanned(picture, before, both.get(1));
+        requireCapacity(picture, before, wanted, host);
+        requireQuota(picture, before, wanted);
+
+        ResizeEntry resize = new ResizeEntry(id, wanted, timeoutS);
+        List<Compare> when = new ArrayList<>();
+        Stream.of(Kind.VMS, Kind.PLACEMENTS, Kind.RESIZES).forEach(kind -> when.add(picture.unchanged(kind, vm)));
+        List<Op> then = new ArrayList<>(List.of(Kind.RESIZES.put(vm, resize)));
+        List<String> created = new ArrayList<>();
+        for (VolumeMount mount : wanted.spec().extras().volumes()) {
+            VolumeEntry volume = picture.volumes().get(mount.name());
+            if (volume == null) {
+                created.add(mount.name());
+            }
+            // Writing an existing volume too makes a concurrent removal of it check its users again.
+            when.add(picture.unchanged(Kind.VOLUMES, mount.name()));
+            then.add(Kind.VOLUMES.put(mount.name(), volume == null ? new VolumeEntry(host, mount.sizeMib()) : volume));
+        }
+        return new WishPlan(
+                Set.of(vm), List.of(), new Change<>(when, then, null), (catalog, hosts, progress) -> new ResizeExecutor(
+                                catalog, hosts, resize, progress)
+                        .start(picture, created));
+    }
+
+    private static void requireIdle(Picture picture, VmEntry vm, VmEntry seen) {
+        if (picture.goingTo(vm.spec().name()).isPresent()) {
+            throw refused(ErrorCode.CONFLICT, vm, "it is being migrated. Try again when the migration has finished");
+        }
+        if (vm.awaitsHost()) {
+            throw refused(
+                    ErrorCode.CONFLICT,
+                    vm,
+                    "a deploy of " + vm.deployment() + " has not finished. Wait for it, or deploy again");
+        }
+        if (!vm.spec().equals(seen.spec()) || !Objects.equals(vm.first(), seen.first())) {
+            throw refused(ErrorCode.CONFLICT, vm, "another request has just changed it. Try again");
+        }
+    }
+
+    /** Fills in the size and durability of the added volumes. */
+    private static VmEntry withVolumesPlanned(Picture picture, VmEntry before, VmEntry wanted) {
+        List<VolumeMount> kept = new ArrayList<>(wanted.spec().extras().volumes());
+        List<VolumeMount> added = kept.stream()
+                .filter(mount -> !before.spec().extras().volumes().contains(mount))
+                .toList();
+        if (added.isEmpty()) {
+            return wanted;
+        }
+        kept.removeAll(added);
+        VolumePlan plan =
+                new VolumePlan(picture, List.of(wanted.with(wanted.spec().withVolumes(added))), false);
+        kept.addAll(plan.vms().get(0).spec().extras().volumes());
+        return before.resized(wanted.spec().withVolumes(kept));
+    }
+
+    private static void requireCapacity(Picture picture, VmEntry before, VmEntry wanted, String host) {
+        String vm = wanted.spec().name();
+        for (VolumeMount mount : wanted.spec().extras().volumes()) {
+            picture.find(Kind.VOLUMES, mount.name())
+                    .filter(volume -> !volume.host().equals(host))
+                    .ifPresent(volume -> {
+                        String there = picture.hostName(volume.host());
+                        throw refused(
+                                ErrorCode.REFUSED,
+                                wanted,
+                                "volume " + mount.name() + " is on " + there + ", but the VM is on "
+                                        + picture.hostName(host) + ". Run 'stardust migrate " + vm + " --to " + there
+                                        + "' first");
+                    });
+        }
+        int moreMib = picture.costMib(wanted, host) - picture.costMib(before, host);
+        List<HostView> hosts = HostView.of(picture);
+        int freeMib = hosts.stream()
+                .filter(view -> view.id().equals(host))
+                .mapToInt(view -> Math.max(0, view.freeMib()))
+                .sum();
+        if (moreMib > freeMib) {
+            Decision elsewhere = new Placer(hosts.stream()
+                            .filter(view -> !view.id().equals(host))
+                            .toList())
+                    .place(Demand.of(picture, wanted, wanted.spec().needs()));
+            String advice = "No other host can take the VM at that size: request less memory, or remove other VMs";
+            if (elsewhere instanceof Decision.Placed placed) {
+                String other = picture.hostName(placed.hostId());
+                advice =
+                        "The VM would fit on " + other + ": run 'stardust migrate " + vm + " --to " + other + "' first";
+            }
+            throw refused(
+                    ErrorCode.REFUSED,
+                    wanted,
+                    "it needs " + moreMib + " MiB more including overhead, but its host " + picture.hostName(host)
+                            + " has " + freeMib + " MiB free. " + advice);
+        }
+        List<PortForward> ports = new ArrayList<>(wanted.spec().hostPorts());
+        before.spec().hostPorts().forEach(ports::remove);
+        ports.forEach(port -> requireFree(picture, wanted, host, port));
+    }
+
+    private static void requireFree(Picture picture, VmEntry wanted, String host, PortForward port) {
+        picture.vms().forEach((name, other) -> {
+            boolean here = picture.find(Kind.PLACEMENTS, name)
+                    .filter(place -> place.host().equals(host))
+                    .isPresent();
+            if (here
+                    && picture.reservedBy(other)
+                            .flatMap(spec -> spec.hostPorts().stream())
+                            .anyMatch(port::collides)) {
+                throw refused(
+                        ErrorCode.CONFLICT,
+                        wanted,
+                        "VM " + name + " already publishes port " + port.hostPort() + " on " + picture.hostName(host)
+                                + ". Choose another port");
+            }
+        });
+    }
+
+    private static void requireQuota(Picture picture, VmEntry before, VmEntry wanted) {
+        String deployment = before.deployment();
+        long limitMib =
+                picture.find(Kind.QUOTAS, deployment).map(Quota::memoryMib).orElse(0L);
+        int moreMib = wanted.spec().memoryMib() - before.spec().memoryMib();
+        if (limitMib == 0 || moreMib <= 0) {
+            return;
+        }
+        long mib = moreMib
+                + picture.vms().values().stream()
+                        .filter(vm -> vm.deployment().equals(deployment))
+                        .mapToLong(vm -> picture.reservedBy(vm)
+                                .mapToInt(Quota::countedMib)
+                                .max()
+                                .orElseThrow())
+                        .sum();
+        if (mib > limitMib) {
+            throw refused(
+                    ErrorCode.REFUSED,
+                    wanted,
+                    "deployment " + deployment + " would have " + mib + " MiB of memory, but its quota is " + limitMib
+                            + " MiB. See 'stardust deployment quota " + deployment + "'");
+        }
+    }
+
+    private static ClusterException refused(ErrorCode code, VmEntry vm, String why) {
+        return new ClusterException(code, "cannot change VM " + vm.spec().name() + ": " + why);
+    }
+}
