@@ -10,6 +10,7 @@ import dev.stardust.chunk.store.NativeFile;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 
@@ -66,17 +67,40 @@ public final class DiskRebase {
                 copy.flush();
             }
             ExtentMap.writeArriving(with(disk.extents(), NEW), target, root, store);
-            Files.move(delta, with(disk.delta(), READY), StandardCopyOption.ATOMIC_MOVE);
-            NativeFile.syncDirectory(delta.getParent());
+            commit(disk);
         } finally {
             Files.deleteIfExists(delta);
         }
     }
 
+    /** Returns the extent map that {@link MachineDisk#grow} rebases the disk onto. */
+    public static Path nextExtents(DiskLayers disk) {
+        return with(disk.extents(), NEW);
+    }
+
+    static Path nextDelta(DiskLayers disk) {
+        return with(disk.delta(), NEW);
+    }
+
+    static void commit(DiskLayers disk) throws IOException {
+        Files.move(nextDelta(disk), with(disk.delta(), READY), StandardCopyOption.ATOMIC_MOVE);
+    }
+
+    /** Completes a committed rebase. Any other rebase, also in another process, can no longer commit. */
+    public static void settle(DiskLayers disk) throws IOException {
+        Files.deleteIfExists(nextDelta(disk));
+        finish(disk.extents(), disk.delta());
+        Files.deleteIfExists(nextExtents(disk));
+    }
+
     /** Completes a rebase that was committed, if there is one. The paths are those of the disk's first layer. */
     public static void finish(Path extents, Path delta) throws IOException {
         if (Files.exists(with(delta, READY))) {
-            replace(extents, delta);
+            try {
+                replace(extents, delta);
+            } catch (NoSuchFileException e) {
+                replace(extents, delta); // The node and the worker both complete the rebase of a disk in use.
+            }
         }
     }
 
@@ -84,10 +108,11 @@ public final class DiskRebase {
         if (!Files.exists(with(delta, READY))) {
             return;
         }
+        NativeFile.syncDirectory(delta.getParent());
         String upperLayers = "{" + extents.getFileName() + "," + delta.getFileName() + "}.[0-9]*";
         try (DirectoryStream<Path> files = Files.newDirectoryStream(delta.getParent(), upperLayers)) {
             for (Path file : files) {
-                Files.delete(file);
+                Files.deleteIfExists(file);
             }
         }
         if (Files.exists(with(extents, NEW))) {

@@ -7,6 +7,7 @@ import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.ChunkSink;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
@@ -57,6 +58,9 @@ public final class MachineDisk implements Volume {
 
     /** The next top layer, created in advance. */
     private DeltaVolume next;
+
+    /** Null unless the disk is growing. */
+    private DiskMirror mirror;
 
     private volatile boolean closing;
     private boolean closed;
@@ -124,7 +128,7 @@ public final class MachineDisk implements Volume {
 
     @Override
     public long sizeBytes() {
-        return ground.sizeBytes();
+        return top.sizeBytes();
     }
 
     @Override
@@ -148,11 +152,19 @@ public final class MachineDisk implements Volume {
     @Override
     public synchronized void write(long offset, long address, int length) throws IOException {
         top.write(offset, address, length);
+        changed(offset, length);
     }
 
     @Override
     public synchronized void zero(long offset, long length) throws IOException {
         top.zero(offset, length);
+        changed(offset, length);
+    }
+
+    private void changed(long offset, long length) {
+        if (mirror != null) {
+            mirror.changed(offset, length);
+        }
     }
 
     /** {@inheritDoc} This includes writes to layers that have since been frozen. */
@@ -166,6 +178,7 @@ public final class MachineDisk implements Volume {
     /** Creates the next layer in advance, so that {@link #freeze} is instant. */
     public synchronized void prepareFreeze() throws IOException {
         if (next == null) {
+            DiskRebase.finish(files.extents(), files.delta()); // It would delete the new layer later.
             int number = layers.lastKey() + 1;
             Files.deleteIfExists(files.extents(number)); // An earlier disk may have left this map behind.
             next = delta(number, top, DiskLayers.below(number, null));
@@ -256,6 +269,59 @@ public final class MachineDisk implements Volume {
         }
     }
 
+    /**
+     * Rebases the disk onto the larger manifest of {@link DiskRebase#nextExtents}, while reads and writes continue. The result is that of {@link DiskRebase#onto}, also after a crash. The disk must not be frozen or tracked meanwhile.
+     */
+    public void grow() throws IOException {
+        synchronized (maintenanceLock) {
+            ExtentMap target = ExtentMap.open(DiskRebase.nextExtents(files));
+            if (target.sizeBytes() < sizeBytes()) {
+                throw new IOException(
+                        "cannot shrink a disk from " + sizeBytes() + " to " + target.sizeBytes() + " bytes");
+            }
+            Path delta = DiskRebase.nextDelta(files);
+            Files.deleteIfExists(delta);
+            Volume chunks = grounds.open(target);
+            DeltaVolume copy = null;
+            try {
+                copy = DeltaVolume.open(delta, chunks, target.manifest()).leavingHeadroom();
+                startMirror(copy, target).preCopy();
+                flush(); // Keeps the switch short, which closes the old layers.
+                switchTo(copy, chunks);
+            } finally {
+                synchronized (this) {
+                    mirror = null;
+                }
+                if (top != copy) {
+                    Files.deleteIfExists(delta);
+                    (copy == null ? chunks : copy).close();
+                }
+            }
+        }
+    }
+
+    private synchronized DiskMirror startMirror(DeltaVolume copy, ExtentMap target) throws IOException {
+        mirror = new DiskMirror(this, copy, ExtentMap.open(files.extents(layers.firstKey())), target);
+        return mirror;
+    }
+
+    private synchronized void switchTo(DeltaVolume copy, Volume chunks) throws IOException {
+        mirror.copyPending();
+        DiskRebase.commit(files);
+        top = copy;
+        closeFiles(new ArrayList<>()); // The copy has all their data, so a failure loses nothing.
+        layers.clear();
+        layers.put(0, copy);
+        first = copy;
+        next = null;
+        ground = chunks;
+        DiskRebase.finish(files.extents(), files.delta());
+    }
+
+    boolean isClosing() {
+        return closing;
+    }
+
     /** Deletes the layers between layer 0 and {@code layer}, and records their written blocks in layer 0. */
     private void deleteLayersBelow(int layer) throws IOException {
         for (int n = 1; n < layer; n++) {
@@ -321,6 +387,7 @@ public final class MachineDisk implements Volume {
     /** Writes a block of 4096 bytes; what lies beyond the disk's end is ignored. Zeros take no space. */
     public synchronized void writeBlock(long number, long address) throws IOException {
         top.writeBlock(number, address);
+        changed(number * DeltaVolume.BLOCK_BYTES, 1);
     }
 
     /** Flushes and closes all files. */

@@ -26,6 +26,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import net.jqwik.api.ForAll;
@@ -313,6 +314,44 @@ class MachineDiskTest {
             assertTrue(missing.getMessage().contains("disk-0.delta.1"), missing.getMessage());
             Files.move(work.folder.resolve("away"), lost);
             work.disk = work.open(work.files(), Use.WRITE);
+        }
+    }
+
+    @Property(tries = 8, seed = "1")
+    void aDiskGrowsWhileItIsWritten(@ForAll long seed) throws Exception {
+        try (Work work = new Work(seed)) {
+            work.write();
+            work.disk.rebase(work.seal());
+            work.disk.freeze();
+            work.disk.prepareFreeze();
+            byte[] other = work.began.clone();
+            Arrays.fill(other, 70_000, 90_000, (byte) 7);
+            Manifest larger = new ImageImporter(work.store)
+                    .importImage(Files.write(work.folder.resolve("other"), other), (done, total) -> {})
+                    .manifest()
+                    .sized(2L * other.length);
+            ExtentMap.write(
+                    DiskRebase.nextExtents(work.files()), larger, ManifestStore.write(larger, work.store), work.store);
+
+            FutureTask<Void> growth = new FutureTask<>(() -> {
+                work.disk.grow();
+                return null;
+            });
+            new Thread(growth).start();
+            while (!growth.isDone() && work.disk.sizeBytes() == other.length) {
+                work.write();
+                Thread.sleep(1);
+            }
+            growth.get();
+
+            byte[] expected = Arrays.copyOf(work.bytes, 2 * other.length);
+            Disks.write(work.disk, other.length, other);
+            System.arraycopy(other, 0, expected, other.length, other.length);
+            assertArrayEquals(expected, Disks.readAll(work.disk));
+            assertEquals(1, work.disk.freeze());
+            work.disk.rebase(work.sealed(1));
+            work.reopen();
+            assertArrayEquals(expected, Disks.readAll(work.disk));
         }
     }
 }

@@ -3,6 +3,8 @@ package dev.stardust.migration.worker;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.MappedMemory;
 import dev.stardust.hypervisor.libc.OpenFlags;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.hypervisor.memory.TouchedPages;
 import dev.stardust.migration.page.PageRange;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -42,6 +44,16 @@ final class BaseMemory implements AutoCloseable {
         int fd = Libc.open(path, OpenFlags.READ_ONLY);
         try {
             return new BaseMemory(MappedMemory.readOnly(fd, bytes));
+        } finally {
+            Libc.C.close(fd);
+        }
+    }
+
+    /** Adds the pages of a memory file that are not holes. */
+    static void addData(String path, DirtyBitmap pages) {
+        int fd = Libc.open(path, OpenFlags.READ_ONLY);
+        try {
+            TouchedPages.ofFile(fd, pages.pages() * MappedMemory.PAGE_SIZE, pages);
         } finally {
             Libc.C.close(fd);
         }

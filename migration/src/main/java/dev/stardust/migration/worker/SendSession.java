@@ -245,7 +245,9 @@ final class SendSession {
             out.cancel();
         }
         PageRange memory = PageRange.of(machine.memory());
-        BaseMemory base = resources.add(BaseMemory.map(vm.spec().base(), memory));
+        String formerBase = vm.formerBase();
+        BaseMemory base =
+                resources.add(BaseMemory.map(formerBase == null ? vm.spec().base() : formerBase, memory));
         encoder = resources.add(
                 new PageEncoder(memory, base.range(), KeyedHasher.random(), PageCompression.LINES, FRAME_BYTES, out));
         log = resources.add(new SourceLog(Path.of(vm.spec().serialLog())));
@@ -256,6 +258,10 @@ final class SendSession {
         pending = new DirtyBitmap(memory.pages());
         resources.add(vm.claimDirtyLog());
         machine.memory().addTouched(pending);
+        if (formerBase != null) {
+            // The target starts as the base, but an untouched page of this RAM is zero.
+            BaseMemory.addData(formerBase, pending);
+        }
         encoder.untouched(pending.pages() - pending.cardinality());
         disks = resources.add(new SourceDisks(vm.disks()));
         out.awaitTarget();

@@ -49,7 +49,9 @@ final class InventoryReader {
                                 .thenCompose(records -> catalog.change(
                                         "reclaiming VMs", now -> Inventory.reclaim(hostId, records, now)))
                                 .thenCompose(done -> catalog.current()));
-        return known.thenCombine(host.records(), Read::new)
+        return known.thenCompose(picture -> host.recoverMoves(vm -> picture.isAt(vm.name(), hostId, vm.epoch()))
+                        .thenApply(done -> picture))
+                .thenCombine(host.records(), Read::new)
                 .thenCompose(read -> machines(workers).thenApply(machines -> {
                     Map<String, ResolvedSpec> specs = new HashMap<>();
                     read.picture().vms().forEach((name, vm) -> specs.put(name, vm.spec()));

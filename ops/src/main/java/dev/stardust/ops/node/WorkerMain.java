@@ -2,6 +2,7 @@ package dev.stardust.ops.node;
 
 import dev.stardust.migration.worker.MigrationOps;
 import dev.stardust.vm.export.ExportOps;
+import dev.stardust.vm.export.MoveOps;
 import dev.stardust.vm.persistence.worker.MemoryOps;
 import dev.stardust.vm.worker.WorkerOp;
 import dev.stardust.vm.worker.WorkerRuntime;
@@ -28,6 +29,7 @@ public final class WorkerMain {
         Map<String, WorkerOp> ops = new HashMap<>(MigrationOps.all());
         ops.putAll(ExportOps.vmExport());
         ops.putAll(ExportOps.diskLayers());
+        ops.putAll(MoveOps.all());
         ops.putAll(MemoryOps.all());
         return ops;
     }

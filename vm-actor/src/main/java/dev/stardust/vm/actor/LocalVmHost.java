@@ -15,6 +15,7 @@ import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.start.BootKey;
+import dev.stardust.vm.start.DiskGrowth;
 import dev.stardust.vm.start.FreePorts;
 import dev.stardust.vm.start.HostDisks;
 import dev.stardust.vm.start.HypervisorChoice;
@@ -26,6 +27,7 @@ import dev.stardust.vm.start.SavedMemories;
 import dev.stardust.vm.start.SpareLinks;
 import dev.stardust.vm.start.VmDirectories;
 import dev.stardust.vm.start.VmNetworks;
+import dev.stardust.vm.start.WorkerMove;
 import dev.stardust.vm.volume.VolumeReplicator;
 import dev.stardust.vm.worker.FileTree;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -42,6 +44,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -64,6 +67,8 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     private final HypervisorChoice hypervisors;
     private final SavedBoots boots;
     private final Workers workers;
+    private final WorkerMove moves;
+    private final DiskGrowth growth;
     private final SpareLinks spareLinks;
     private final MachineRequests requests;
     private final MachineStarter starter;
@@ -133,6 +138,8 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         this.boots = boots;
         this.workers = workers;
         this.blocking = new BlockingTasks(blocking);
+        this.moves = new WorkerMove(data, workers, memories, network, () -> persistent.orElseThrow());
+        this.growth = new DiskGrowth(disks);
         this.spareLinks = new SpareLinks(directories.root());
         this.requests = new MachineRequests(data, chunks, memories, disks, networks, this.hypervisors, workers);
         this.starter = new MachineStarter(
@@ -401,7 +408,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         for (VmRecord record : records.all().values()) {
             if (running.contains(record.name())) {
                 replicas.ifPresent(copies -> copies.resume(record.spec(), record.epoch()));
-                if (record.spec().extras().persistentMemory() != null) {
+                if (record.spec().extras().persistentMemory() != null && !moves.isInterrupted(record.name())) {
                     workers.machine(record.name())
                             .ifPresent(machine -> takeOver(record.name(), () -> adopt(record, machine)));
                 }
@@ -415,6 +422,25 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
             }
         }
         memories.removeLeftovers(inUse);
+    }
+
+    /** Continues the VMs that were moving between workers when the node stopped, if they are still assigned here. */
+    public CompletionStage<Void> recoverMoves(Predicate<VmRecord> assigned) {
+        return blocking.run(() -> {
+            for (VmRecord record : records.all().values()) {
+                if (moves.isInterrupted(record.name())) {
+                    takeOver(record.name(), () -> moves.recover(placed(record, null), assigned.test(record)));
+                }
+            }
+        });
+    }
+
+    WorkerMove moves() {
+        return moves;
+    }
+
+    DiskGrowth growth() {
+        return growth;
     }
 
     /** Destroys a machine whose start was interrupted, because its persistent memory may be incomplete. */

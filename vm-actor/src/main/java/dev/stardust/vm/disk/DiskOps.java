@@ -19,6 +19,9 @@ public final class DiskOps {
     /** Undoes a freeze by removing the top layer; see {@link MachineDisk#thaw}. */
     public static final String THAW = "disk.thaw";
 
+    /** Grows a disk; see {@link MachineDisk#grow}. The layer is ignored. */
+    public static final String GROW = "disk.grow";
+
     private DiskOps() {}
 
     /** One layer of a disk. */

@@ -27,10 +27,16 @@ final class DiskLayerOps {
 
     static Map<String, WorkerOp> ops() {
         return Map.of(
-                DiskOps.PREPARE, all((disk, none) -> disk.prepareFreeze()),
-                DiskOps.FLUSH, all((disk, none) -> disk.flush()),
-                DiskOps.REBASE, one(MachineDisk::rebase),
-                DiskOps.THAW, one(MachineDisk::thaw));
+                DiskOps.PREPARE,
+                all((disk, none) -> disk.prepareFreeze()),
+                DiskOps.FLUSH,
+                all((disk, none) -> disk.flush()),
+                DiskOps.GROW,
+                one((disk, none) -> disk.grow()),
+                DiskOps.REBASE,
+                one(MachineDisk::rebase),
+                DiskOps.THAW,
+                one(MachineDisk::thaw));
     }
 
     private static WorkerOp all(Work work) {

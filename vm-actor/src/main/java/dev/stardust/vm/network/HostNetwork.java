@@ -186,6 +186,13 @@ public final class HostNetwork implements AutoCloseable {
         }
     }
 
+    /** Replaces the passt process of that socket, which exits with the machine that it served. */
+    public synchronized void restartPasst(String socket) {
+        state.nics().stream()
+                .filter(nic -> socket.equals(nic.socket()))
+                .forEach(nic -> PasstNetwork.start(nic, runner));
+    }
+
     static void requireTaps(Path device) {
         if (!Files.exists(device)) {
             throw new NetworkException("VM networks need " + device

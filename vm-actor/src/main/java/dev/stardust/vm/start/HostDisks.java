@@ -108,7 +108,7 @@ public final class HostDisks {
     }
 
     /** Returns the manifest below the writes to a disk, or the manifest of the spec if the disk has no writes. */
-    private static String manifestInUse(ResolvedSpec spec, Path folder, int disk) throws IOException {
+    static String manifestInUse(ResolvedSpec spec, Path folder, int disk) throws IOException {
         DiskLayers layers = layers(folder, disk);
         return !spec.disks().get(disk).readOnly() && Files.exists(layers.delta()) && Files.exists(layers.extents())
                 ? ExtentMap.open(layers.extents()).manifest().hex()
@@ -190,6 +190,16 @@ public final class HostDisks {
         ExtentMap.writeArriving(extents, manifest, root, store);
         arrivals.add(extents, root);
         return manifest;
+    }
+
+    /** Writes the extent map that a disk in use grows onto. */
+    void prepareGrowth(DiskLayers disk, ChunkId root) throws IOException {
+        ExtentMap.writeArriving(DiskRebase.nextExtents(disk), ManifestStore.read(root, chunks), root, store);
+    }
+
+    /** Starts to fetch the missing chunks of a disk that has grown. */
+    void grown(DiskLayers disk, ChunkId root) {
+        arrivals.add(disk.extents(), root);
     }
 
     /** Returns the layers of a disk whose files are in that directory. */

@@ -29,6 +29,7 @@ public final class HostedMachine {
     private CompletableFuture<Void> destroyed;
     private final Object dirtyLogLock = new Object();
     private DirtyLog dirtyLog;
+    private volatile String formerBase;
     private final Map<MemoryBlock, MemoryTransfer> transfers = new ConcurrentHashMap<>();
 
     /** The epoch and tag that the node last set. */
@@ -47,6 +48,15 @@ public final class HostedMachine {
     /** Returns the creation request. The epoch and tag may have changed since. */
     public CreateMachine spec() {
         return spec;
+    }
+
+    /** Returns the base that the VM's RAM mapped before it moved to this worker, or null. */
+    public String formerBase() {
+        return formerBase;
+    }
+
+    public void setFormerBase(String file) {
+        formerBase = file;
     }
 
     public long epoch() {

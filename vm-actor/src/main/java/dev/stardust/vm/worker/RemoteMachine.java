@@ -12,18 +12,22 @@ import dev.stardust.vm.device.DeviceKinds;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The node's proxy for a machine in a worker process. It stays valid across reconnections, and every call fails once
+ * The node's proxy for a machine in a worker process. It stays valid across reconnections and moves, and every call fails once
  * the worker is dead. Stages complete on the connection's thread, so callbacks must be short.
  */
 public final class RemoteMachine implements Machine {
     private final Workers workers;
-    private final WorkerHandle worker;
+    private volatile WorkerHandle worker;
     private final String name;
     private volatile long epoch;
     private volatile String tag;
+
+    /** Requests wait for this while the machine moves to another worker. */
+    private volatile CompletableFuture<Void> moved = CompletableFuture.completedFuture(null);
 
     RemoteMachine(Workers workers, WorkerHandle worker, String name, long epoch, String tag) {
         this.workers = workers;
@@ -128,7 +132,8 @@ public final class RemoteMachine implements Machine {
 
     @Override
     public CompletionStage<Void> destroy() {
-        return workers.destroying(this, step(Protocol.DESTROY, vm()).toCompletableFuture());
+        return moved.thenCompose(
+                done -> workers.destroying(this, step(Protocol.DESTROY, vm()).toCompletableFuture()));
     }
 
     /**
@@ -138,13 +143,32 @@ public final class RemoteMachine implements Machine {
      * @return the reply's body; fails with a {@link WorkerException}
      */
     public CompletionStage<JsonNode> request(String op, Object args, Duration timeout) {
-        return worker.request(op, new Protocol.Extension(name, epoch, WorkerCodec.toTree(args)), timeout);
+        return moved.thenCompose(
+                done -> worker.request(op, new Protocol.Extension(name, epoch, WorkerCodec.toTree(args)), timeout));
     }
 
     /** Adopts the worker's epoch and tag, which an earlier node process may have set. */
     void update(MachineInfo info) {
         epoch = info.epoch();
         tag = info.tag();
+    }
+
+    /** Returns a proxy for the present worker, whose requests do not wait for a move. */
+    RemoteMachine direct() {
+        return new RemoteMachine(workers, worker, name, epoch, tag);
+    }
+
+    boolean isMoving() {
+        return !moved.isDone();
+    }
+
+    void startMove() {
+        moved = new CompletableFuture<>();
+    }
+
+    void finishMove(RemoteMachine target) {
+        worker = target.worker;
+        moved.complete(null);
     }
 
     private Protocol.Vm vm() {
@@ -156,7 +180,7 @@ public final class RemoteMachine implements Machine {
     }
 
     private CompletionStage<JsonNode> machine(String op, Object body) {
-        return worker.request(op, body).handle((reply, failure) -> {
+        return moved.thenCompose(done -> worker.request(op, body)).handle((reply, failure) -> {
             if (failure == null) {
                 return reply;
             }

@@ -57,7 +57,12 @@ final class WorkerFiles {
     static Landlock ofQemu(CreateMachine vm) throws IOException {
         Landlock files = system().execute(jspawnhelper(Path.of(System.getProperty("java.home"))));
         QemuFiles.add(files);
-        addNetworks(files, vm);
+        if (Boolean.getBoolean(WorkerRuntime.TAKES_OVER)) {
+            // QEMU inherits the worker's rules, which allow only this VM's present and planned interfaces.
+            files.connect().listenAnywhere();
+        } else {
+            addNetworks(files, vm);
+        }
         if (Files.exists(TUN)) {
             files.device(TUN);
         }

@@ -80,6 +80,9 @@ final class WorkerProcess {
                 command.add("-D" + WorkerRuntime.ARRIVES + "=true");
             }
         }
+        if (use.takesOver()) {
+            command.add("-D" + WorkerRuntime.TAKES_OVER + "=true");
+        }
         if (use.fenced()) {
             command.add("-D" + WorkerRuntime.FENCED + "=true");
         }

@@ -44,6 +44,9 @@ public final class WorkerRuntime {
     /** The system property that makes a worker create a {@link DeadManTimer} before seccomp forbids it. */
     static final String FENCED = "stardust.fenced";
 
+    /** The system property of a worker that {@linkplain WorkerUse#takesOver takes over} a running VM. */
+    static final String TAKES_OVER = "stardust.takesOver";
+
     /** Delays preparing the next machine, so that it does not compete with a guest that has just started. */
     private static final long READY_DELAY_MS = 50;
 
@@ -63,7 +66,7 @@ public final class WorkerRuntime {
         Path data = workerDir.toAbsolutePath().normalize().getParent().getParent();
         try (DiskOpener disks = new DiskOpener(DataLayout.segments(data), DataLayout.sharedMemory(data));
                 ReadyCores cores = new ReadyCores(READY_DELAY_MS)) {
-            if (Files.isDirectory(SpareDirectory.of(workerDir))) {
+            if (Files.isDirectory(SpareDirectory.of(workerDir)) || Boolean.getBoolean(TAKES_OVER)) {
                 warmUp();
             }
             MachineFactory kvm = new KvmMachineFactory(disks, cores);

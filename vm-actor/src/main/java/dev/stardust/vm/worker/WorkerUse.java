@@ -9,12 +9,18 @@ import java.nio.file.Path;
  * @param qemu whether its VMs run in QEMU processes
  * @param spare whether it is pre-started for a future VM like {@code only}
  * @param fenced whether it is killed when its host's lease expires
+ * @param takesOver whether it continues a running VM, which does not have all devices of {@code only} yet
  */
-public record WorkerUse(CreateMachine only, boolean qemu, boolean spare, boolean fenced) {
+public record WorkerUse(CreateMachine only, boolean qemu, boolean spare, boolean fenced, boolean takesOver) {
     private static final String FENCED = "f-";
     private static final String STRICT = "strict-";
     private static final String QEMU = "q-";
     private static final String KVM = "w-";
+
+    /** Describes a worker for VMs that are not running on this host yet. */
+    public WorkerUse(CreateMachine only, boolean qemu, boolean spare, boolean fenced) {
+        this(only, qemu, spare, fenced, false);
+    }
 
     /** Describes an unfenced worker. */
     public WorkerUse(CreateMachine only, boolean qemu, boolean spare) {
@@ -59,7 +65,7 @@ public record WorkerUse(CreateMachine only, boolean qemu, boolean spare, boolean
 
     /** Returns a fenced copy. */
     WorkerUse withFence() {
-        return new WorkerUse(only, qemu, spare, true);
+        return new WorkerUse(only, qemu, spare, true, takesOver);
     }
 
     /** Whether the worker of that name is fenced. */

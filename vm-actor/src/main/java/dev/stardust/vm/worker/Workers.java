@@ -1,8 +1,6 @@
 package dev.stardust.vm.worker;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.hypervisor.libc.DeadManTimer;
-import dev.stardust.hypervisor.machine.MachineLife;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -12,7 +10,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -45,15 +42,15 @@ public final class Workers implements AutoCloseable {
     private static final Duration SPARE_LIFE = Duration.ofMinutes(10);
 
     private final WorkerSettings settings;
-    private final WorkersListener listener;
+    final WorkersListener listener;
     private final WorkerLauncher launcher;
     private final SecureRandom random = new SecureRandom();
-    private final Map<String, WorkerSlot> slots = new HashMap<>();
-    private final Map<String, RemoteMachine> machines = new ConcurrentHashMap<>();
+    final Map<String, WorkerSlot> slots = new HashMap<>();
+    final Map<String, RemoteMachine> machines = new ConcurrentHashMap<>();
     private final WorkersLoop loop = new WorkersLoop();
-    private final WorkerFence fence = new WorkerFence();
-    private final String build;
-    private boolean closing;
+    final WorkerFence fence = new WorkerFence();
+    final String build;
+    volatile boolean closing;
 
     private Workers(WorkerSettings settings, WorkersListener listener, WorkerLauncher launcher) {
         this.settings = settings;
@@ -136,14 +133,8 @@ public final class Workers implements AutoCloseable {
             } else if (use.takesSpare()) {
                 loop.later(SPARE_DELAY, () -> preStartWorker(use));
             }
-            // Arm first, then ask for the permit: an armed worker that is still alive proves that the lease has not
-            // expired since.
-            CompletableFuture<?> allowed = permit == null
-                    ? slot.ready
-                    : slot.ready
-                            .thenComposeAsync(ready -> fence.arm(slot.handle), loop)
-                            .thenCompose(armed -> permit.get());
-            return allowed.thenCompose(ready -> slot.handle.request(op, spec))
+            return permitted(slot, permit)
+                    .thenCompose(ready -> slot.handle.request(op, spec))
                     .handleAsync(
                             (reply, failure) -> created(
                                     slot,
@@ -238,7 +229,7 @@ public final class Workers implements AutoCloseable {
      * @param why the reason shown to the user; empty once the wait is over
      */
     public void mayHang(String vm, String why) {
-        loop.execute(() -> machine(vm).ifPresent(machine -> {
+        loop.execute(() -> machine(vm).filter(machine -> !machine.isMoving()).ifPresent(machine -> {
             WorkerSlot slot = slots.get(machine.workerId());
             slot.mayHang = slot.strict && !why.isEmpty();
             if (slot.machines.get(vm).phase() == Phase.RUNNING) {
@@ -284,7 +275,7 @@ public final class Workers implements AutoCloseable {
     }
 
     /** Runs a step on the workers thread. An exception fails the stage. */
-    private <T> CompletableFuture<T> call(Supplier<CompletionStage<T>> step) {
+    <T> CompletableFuture<T> call(Supplier<CompletionStage<T>> step) {
         return CompletableFuture.supplyAsync(step, loop).thenCompose(stage -> stage);
     }
 
@@ -332,7 +323,7 @@ public final class Workers implements AutoCloseable {
 
     private WorkerSlot add(Path folder, RunningWorker worker) {
         WorkerSlot slot = new WorkerSlot(folder.getFileName().toString());
-        slot.handle = new WorkerHandle(folder, settings, loop, new SlotObserver(slot), worker);
+        slot.handle = new WorkerHandle(folder, settings, loop, new SlotObserver(this, slot), worker);
         slots.put(slot.handle.id(), slot);
         slot.handle.connect();
         return slot;
@@ -411,13 +402,13 @@ public final class Workers implements AutoCloseable {
                 && slot.load() < (slot.qemu ? settings.maxQemus() : settings.maxMachines());
     }
 
-    private WorkerSlot spawn(WorkerUse use) {
+    WorkerSlot spawn(WorkerUse use) {
         byte[] id = new byte[4];
         random.nextBytes(id);
         Path folder =
                 settings.workersDir().resolve(use.prefix() + HexFormat.of().formatHex(id));
         try {
-            WorkerSlot slot = add(folder, launcher.start(settings, folder, use));
+            WorkerSlot slot = add(folder, launch(folder, use));
             expectReady(slot, () -> {
                 slot.ending = true;
                 slot.handle.process().kill();
@@ -425,6 +416,16 @@ public final class Workers implements AutoCloseable {
             return slot;
         } catch (IOException e) {
             throw new WorkerException(WorkerException.Code.INTERNAL, e.getMessage(), e);
+        }
+    }
+
+    private RunningWorker launch(Path folder, WorkerUse use) throws IOException {
+        WorkerAccess.record(folder, use);
+        try {
+            return launcher.start(settings, folder, use);
+        } catch (IOException e) {
+            WorkerAccess.forget(folder);
+            throw e;
         }
     }
 
@@ -442,7 +443,7 @@ public final class Workers implements AutoCloseable {
         return register(slot, made);
     }
 
-    private RemoteMachine register(WorkerSlot slot, MachineInfo info) {
+    RemoteMachine register(WorkerSlot slot, MachineInfo info) {
         slot.machines.putIfAbsent(info.vm(), info);
         slot.unwanted.remove(info.vm());
         RemoteMachine machine = machines.computeIfAbsent(
@@ -452,7 +453,7 @@ public final class Workers implements AutoCloseable {
     }
 
     /** Shuts down an empty worker, unless it is the only shared worker of its kind with free capacity. */
-    private void shutDownIfIdle(WorkerSlot slot) {
+    void shutDownIfIdle(WorkerSlot slot) {
         if (slot.load() == 0
                 && !slot.ending
                 && slot.ready.isDone()
@@ -467,7 +468,7 @@ public final class Workers implements AutoCloseable {
         }
     }
 
-    private void destroyUnwanted(WorkerSlot slot, String vm, long epoch) {
+    void destroyUnwanted(WorkerSlot slot, String vm, long epoch) {
         slot.unwanted.add(vm);
         WorkersLoop.logFailure(slot.handle.request(Protocol.DESTROY, new Protocol.Vm(vm, epoch)));
     }
@@ -501,92 +502,42 @@ public final class Workers implements AutoCloseable {
     }
 
     /** Reports a dead worker's VMs as lost, unless it was killed deliberately, and removes its directory. */
-    private void cleanUpDeadWorker(Path folder, String reason, boolean wanted) {
+    void cleanUpDeadWorker(Path folder, String reason, boolean wanted) {
         try {
             OrphanedQemus.kill(folder);
             for (MachineTable.Held held : wanted ? List.<MachineTable.Held>of() : MachineTable.left(folder)) {
-                machines.remove(held.vm());
-                listener.machineLost(new MachineInfo(held.vm(), held.epoch(), "", Phase.FAILED, reason));
+                lost(
+                        folder.getFileName().toString(),
+                        new MachineInfo(held.vm(), held.epoch(), "", Phase.FAILED, reason));
             }
+            WorkerAccess.forget(folder);
             FileTree.delete(folder);
         } catch (IOException e) {
             log.warn("cannot remove {}: {}", folder, e.getMessage());
         }
     }
 
-    /** Handles the events of one worker. */
-    private final class SlotObserver implements WorkerHandle.Observer {
-        private final WorkerSlot slot;
+    /** Completes when the worker may receive the VM. */
+    CompletableFuture<?> permitted(WorkerSlot slot, Supplier<CompletionStage<?>> permit) {
+        // Arm first, then ask for the permit: an armed worker that is still alive proves that the lease has not
+        // expired since.
+        return permit == null
+                ? slot.ready
+                : slot.ready
+                        .thenComposeAsync(ready -> fence.arm(slot.handle), loop)
+                        .thenCompose(armed -> permit.get());
+    }
 
-        SlotObserver(WorkerSlot slot) {
-            this.slot = slot;
-        }
+    /** Whether a worker's reports concern the VM's current machine, which is not so during and after a move. */
+    boolean speaksFor(String worker, String vm) {
+        RemoteMachine machine = machines.get(vm);
+        return machine == null || (!machine.isMoving() && machine.workerId().equals(worker));
+    }
 
-        @Override
-        public void connected(WorkerHandle worker, Protocol.HelloReply hello) {
-            Set<String> missing = new HashSet<>(slot.machines.keySet());
-            for (MachineInfo info : hello.machines()) {
-                missing.remove(info.vm());
-                if (slot.unwanted.contains(info.vm())) {
-                    destroyUnwanted(slot, info.vm(), info.epoch());
-                    continue;
-                }
-                MachineInfo before = slot.machines.put(info.vm(), info);
-                register(slot, info);
-                if (slot.ready.isDone() && !info.equals(before)) {
-                    listener.machineChanged(info);
-                }
-            }
-            for (String vm : missing) {
-                MachineInfo info = slot.machines.remove(vm);
-                machines.remove(vm);
-                listener.machineLost(new MachineInfo(
-                        vm, info.epoch(), info.tag(), Phase.FAILED, "it is no longer in worker " + worker.id()));
-            }
-            slot.retired = slot.found && !build.equals(hello.build());
-            slot.ready.complete(null);
-            if (slot.retired || (slot.found && slot.strict)) {
-                shutDownIfIdle(slot);
-            }
-        }
-
-        @Override
-        public void event(WorkerHandle worker, String name, JsonNode body) {
-            switch (name) {
-                case Protocol.MACHINE_EVENT -> {
-                    MachineInfo info = WorkerCodec.fromTree(body, MachineInfo.class);
-                    slot.machines.replace(info.vm(), info);
-                    // The reply already confirms a requested destroy. An extra event could be attributed to the VM's
-                    // next machine.
-                    if (!(info.phase() == Phase.ENDED && info.reason().equals(MachineLife.DESTROYED))) {
-                        listener.machineChanged(info);
-                    }
-                }
-                case Protocol.FAULT_EVENT -> listener.deviceFaulted(WorkerCodec.fromTree(body, DeviceFault.class));
-                default -> listener.workerEvent(worker.id(), name, body);
-            }
-        }
-
-        @Override
-        public void died(WorkerHandle worker, String how) {
-            String reason = fence.deathReason(worker.id(), how);
-            String logTail = WorkerProcess.logTail(worker.folder());
-            slots.remove(worker.id());
-            if (!slot.ending) {
-                log.warn("{}; the end of its log:\n{}", reason, logTail);
-            }
-            cleanUpDeadWorker(worker.folder(), reason, slot.killed);
-            machines.keySet().removeAll(slot.machines.keySet());
-            slot.ready.completeExceptionally(new WorkerException(
-                    WorkerException.Code.LOST, reason + " before it was ready; the end of its log: " + logTail));
-            slot.gone.complete(null);
-        }
-
-        @Override
-        public void refused(WorkerHandle worker, WorkerException why) {
-            if (slot.ready.completeExceptionally(why)) {
-                log.error("worker {} cannot be used: {}", worker.id(), why.getMessage());
-            }
+    void lost(String worker, MachineInfo machine) {
+        if (speaksFor(worker, machine.vm())) {
+            machines.remove(machine.vm());
+            listener.machineLost(machine);
         }
     }
 }

@@ -1,0 +1,169 @@
+package dev.stardust.vm.export;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.hypervisor.machine.LocalMachine;
+import dev.stardust.hypervisor.machine.MachineState;
+import dev.stardust.hypervisor.memory.GuestMemory;
+import dev.stardust.vm.worker.HostedMachine;
+import dev.stardust.vm.worker.MemoryTransfer;
+import dev.stardust.vm.worker.WorkerCodec;
+import dev.stardust.vm.worker.WorkerException;
+import dev.stardust.vm.worker.WorkerOp;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.LongStream;
+import org.agrona.concurrent.UnsafeBuffer;
+
+/**
+ * The worker operations that move a running VM to another worker of the same host. They exchange files in a directory, which the node passes from the old worker to the new one.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class MoveOps {
+    /** Takes {@link Location}, and copies the memory while the guest runs. */
+    public static final String PRE_COPY = "move.preCopy";
+
+    /** Pauses the guest, flushes its disks and completes the files. */
+    public static final String SAVE = "move.save";
+
+    /** Releases the files, if there are any, and resumes the guest. */
+    public static final String RESUME = "move.resume";
+
+    /** Takes {@link Location}, and loads the files into a new machine, which is then paused. */
+    public static final String LOAD = "move.load";
+
+    /** Returns whether another process can map the RAM, in a field of the same name. */
+    public static final String SHAREABLE = "move.shareable";
+
+    /** The file with the device state. */
+    public static final String STATE = "state";
+
+    static final String MEMORY = "memory";
+    static final String BLOCK = "block-";
+
+    private static final long PIECE_BYTES = 8 << 20;
+
+    /** The directory of the files. {@code base} is the saved memory that the VM once started from, or null. */
+    public record Location(String directory, String base) {}
+
+    private interface Work {
+        void on(HostedMachine vm, JsonNode args) throws IOException;
+    }
+
+    private MoveOps() {}
+
+    /** Returns the operations for one worker. */
+    public static Map<String, WorkerOp> all() {
+        Map<HostedMachine, MoveSource> sources = new ConcurrentHashMap<>();
+        return Map.of(
+                PRE_COPY,
+                        op((vm, args) -> source(sources, vm)
+                                .preCopy(Path.of(WorkerCodec.fromTree(args, Location.class)
+                                        .directory()))),
+                SAVE, op((vm, args) -> source(sources, vm).save()),
+                RESUME, op((vm, args) -> source(sources, vm).resume()),
+                LOAD, op((vm, args) -> load(vm, WorkerCodec.fromTree(args, Location.class))),
+                SHAREABLE,
+                        (args, vm, events) -> CompletableFuture.completedStage(WorkerCodec.emptyBody()
+                                .put(
+                                        SHAREABLE,
+                                        vm.machineAs(LocalMachine.class)
+                                                        .memory()
+                                                        .file()
+                                                >= 0)));
+    }
+
+    private static MoveSource source(Map<HostedMachine, MoveSource> sources, HostedMachine vm) {
+        return sources.computeIfAbsent(vm, first -> {
+            MoveSource source = new MoveSource(vm);
+            if (!vm.beforeDestroy(() -> CompletableFuture.runAsync(() -> {
+                sources.remove(vm);
+                source.stop();
+            }))) {
+                throw new WorkerException(WorkerException.Code.CONFLICT, vm.name() + " is being destroyed");
+            }
+            return source;
+        });
+    }
+
+    private static WorkerOp op(Work work) {
+        return (args, vm, events) -> CompletableFuture.supplyAsync(() -> {
+            try {
+                work.on(vm, args);
+                return WorkerCodec.emptyBody();
+            } catch (IOException | RuntimeException e) {
+                throw new WorkerException(WorkerException.Code.MACHINE, Causes.text(e), e);
+            }
+        });
+    }
+
+    private static void load(HostedMachine vm, Location from) throws IOException {
+        CompletableFuture<Void> loaded = new CompletableFuture<>();
+        if (!vm.beforeDestroy(() -> loaded)) {
+            throw new IOException("the VM has stopped");
+        }
+        try {
+            Path directory = Path.of(from.directory());
+            LocalMachine machine = vm.machineAs(LocalMachine.class);
+            loadRam(directory.resolve(MEMORY), machine.memoryToFill());
+            List<MemoryTransfer> blocks = vm.blocks();
+            for (int i = 0; i < blocks.size(); i++) {
+                loadBlock(directory.resolve(BLOCK + i), blocks.get(i));
+            }
+            machine.restoreState(new MachineState(Files.readAllBytes(directory.resolve(STATE))));
+            vm.setFormerBase(from.base());
+        } finally {
+            loaded.complete(null);
+        }
+    }
+
+    /** Copies the RAM, because the old worker must not see the guest's future memory. */
+    private static void loadRam(Path path, GuestMemory memory) throws IOException {
+        try (NativeFile file = NativeFile.openRead(path)) {
+            long size = memory.sizeBytes();
+            if (file.size() != size) {
+                throw new IOException("the saved RAM has " + file.size() + " bytes, but the machine has " + size);
+            }
+            LongStream.range(0, (size + PIECE_BYTES - 1) / PIECE_BYTES)
+                    .parallel()
+                    .forEach(piece ->
+                            loadPiece(file, memory, piece * PIECE_BYTES, Math.min(size, (piece + 1) * PIECE_BYTES)));
+        }
+    }
+
+    private static void loadPiece(NativeFile file, GuestMemory memory, long from, long to) {
+        try {
+            for (long at = file.nextData(from); at < to; ) {
+                long end = Math.min(file.nextHole(at), to);
+                file.read(at, memory.address() + at, end - at);
+                at = file.nextData(end);
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e.getMessage(), e);
+        }
+    }
+
+    private static void loadBlock(Path file, MemoryTransfer block) throws IOException {
+        byte[] piece = new byte[MemoryTransfer.MAX_PIECE_BYTES];
+        try (InputStream in = Files.newInputStream(file)) {
+            for (int length = in.readNBytes(piece, 0, piece.length);
+                    length > 0;
+                    length = in.readNBytes(piece, 0, piece.length)) {
+                block.receive(new UnsafeBuffer(piece), 0, length);
+            }
+        }
+        if (!block.isReceived()) {
+            throw new IOException("the saved persistent memory is incomplete");
+        }
+        block.sync();
+    }
+}

@@ -1,0 +1,124 @@
+package dev.stardust.vm.export;
+
+import dev.stardust.hypervisor.machine.LocalMachine;
+import dev.stardust.hypervisor.machine.MachineStatus.Phase;
+import dev.stardust.hypervisor.machine.Resources;
+import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
+import dev.stardust.hypervisor.virtio.blk.BlockBackend;
+import dev.stardust.vm.worker.HostedMachine;
+import dev.stardust.vm.worker.MemoryTransfer;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+
+/** Writes the memory and device state of a machine that moves to another worker. See {@link MoveOps}. */
+final class MoveSource {
+    private static final long FLUSH_TIMEOUT_NS = TimeUnit.SECONDS.toNanos(10);
+    private static final long FLUSH_RETRY_NS = TimeUnit.MILLISECONDS.toNanos(10);
+
+    private final HostedMachine vm;
+    private final LocalMachine machine;
+    private final List<MemoryTransfer.Sender> blocks = new ArrayList<>();
+    private Resources opened = new Resources();
+    private Path directory;
+    private volatile MemoryRounds rounds;
+    private volatile boolean stopped;
+
+    MoveSource(HostedMachine vm) {
+        this.vm = vm;
+        machine = vm.machineAs(LocalMachine.class);
+    }
+
+    synchronized void preCopy(Path target) throws IOException {
+        requireRunning();
+        release();
+        directory = Files.createDirectories(target);
+        flushDisks();
+        rounds = opened.add(new MemoryRounds(machine, vm.spec().base(), directory.resolve(MoveOps.MEMORY)));
+        for (MemoryTransfer block : vm.blocks()) {
+            OutputStream file = opened.add(Files.newOutputStream(directory.resolve(MoveOps.BLOCK + blocks.size())));
+            byte[] piece = new byte[MemoryTransfer.MAX_PIECE_BYTES];
+            MemoryTransfer.Sender sender = opened.add(block.send((buffer, offset, length) -> {
+                buffer.getBytes(offset, piece, 0, length);
+                file.write(piece, 0, length);
+            }));
+            blocks.add(sender);
+            sender.round();
+        }
+        rounds.preCopy();
+    }
+
+    synchronized void save() throws IOException {
+        requireRunning();
+        if (rounds == null) {
+            throw new IOException("the move was cancelled");
+        }
+        // Saving the state completes pending device operations, which may write to memory and disks.
+        Files.write(
+                directory.resolve(MoveOps.STATE),
+                machine.pauseAndSave(() -> {}, () -> {}).bytes());
+        flushDisks();
+        rounds.selectFinalPages();
+        rounds.copy();
+        for (MemoryTransfer.Sender block : blocks) {
+            block.finish();
+        }
+    }
+
+    private void requireRunning() throws IOException {
+        if (stopped || machine.statusNow().phase() != Phase.RUNNING) {
+            throw new IOException("the VM is not running");
+        }
+    }
+
+    /** The new worker continues a replicated volume's log, so the node must have taken all earlier writes. */
+    private void flushDisks() throws IOException {
+        long endNs = System.nanoTime() + FLUSH_TIMEOUT_NS;
+        while (true) {
+            try {
+                for (BlockBackend disk : vm.disks()) {
+                    disk.flush();
+                }
+                return;
+            } catch (BackendWaitException e) {
+                if (stopped || System.nanoTime() - endNs > 0) {
+                    throw new IOException("the VM is " + e.waitsFor(), e);
+                }
+                LockSupport.parkNanos(FLUSH_RETRY_NS);
+            }
+        }
+    }
+
+    synchronized void resume() {
+        try {
+            release();
+        } finally {
+            if (!stopped && machine.statusNow().phase() == Phase.PAUSED) {
+                machine.resume().toCompletableFuture().join();
+            }
+        }
+    }
+
+    /** Aborts the copy, and waits until the memory is no longer read. */
+    void stop() {
+        stopped = true;
+        MemoryRounds running = rounds;
+        if (running != null) {
+            running.abandon();
+        }
+        release();
+    }
+
+    private synchronized void release() {
+        Resources finished = opened;
+        opened = new Resources();
+        rounds = null;
+        blocks.clear();
+        finished.close();
+    }
+}

@@ -1,0 +1,71 @@
+package dev.stardust.vm.start;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.chunk.volume.DiskRebase;
+import dev.stardust.chunk.volume.ExtentMap;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.disk.DiskOps;
+import dev.stardust.vm.worker.RemoteMachine;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletionException;
+
+/**
+ * Grows the disks of running VMs. The worker copies the blocks that differ from the larger manifest into a new layer, so a disk ends up as after a growth at boot. Methods block.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class DiskGrowth {
+    private static final Duration TIMEOUT = Duration.ofHours(1);
+
+    private final HostDisks disks;
+
+    public DiskGrowth(HostDisks disks) {
+        this.disks = disks;
+    }
+
+    /**
+     * Grows a disk unless it has grown already, and returns its size in bytes. The caller excludes snapshots and migrations, and then records the disk with this manifest and without {@link ResolvedSpec.Disk#wanted}. After a failure, the disk is unchanged.
+     */
+    public long grow(ResolvedSpec vm, int disk, String largerManifest, RemoteMachine machine) throws IOException {
+        String failed = "cannot grow disk " + disk + " of VM " + vm.name() + ": ";
+        if (vm.disks().get(disk).readOnly()) {
+            throw new IOException(failed + "it is read-only. Restart the VM to apply the new size");
+        }
+        DiskLayers layers = disks.layers(vm, disk, 0);
+        ChunkId root = ChunkId.ofHex(largerManifest);
+        if (!settledManifest(vm, disk).equals(largerManifest)) {
+            disks.prepareGrowth(layers, root);
+            try {
+                machine.request(DiskOps.GROW, new DiskOps.Layer(disk, 0), TIMEOUT)
+                        .toCompletableFuture()
+                        .join();
+            } catch (CompletionException e) {
+                if (!settledManifest(vm, disk).equals(largerManifest)) {
+                    throw new IOException(failed + Causes.text(e), e);
+                }
+            }
+        }
+        disks.grown(layers, root);
+        return ExtentMap.open(layers.extents()).sizeBytes();
+    }
+
+    /** Cancels any growth that a killed node left running, and returns the spec with the disks as they are. */
+    public ResolvedSpec recover(ResolvedSpec vm) throws IOException {
+        List<ResolvedSpec.Disk> actual = new ArrayList<>();
+        for (ResolvedSpec.Disk disk : vm.disks()) {
+            String manifest = settledManifest(vm, actual.size());
+            actual.add(manifest.equals(disk.manifest()) ? disk : disk.savedAs(manifest));
+        }
+        return vm.withSystem(actual, vm.linux(), vm.workload());
+    }
+
+    private String settledManifest(ResolvedSpec vm, int disk) throws IOException {
+        DiskRebase.settle(disks.layers(vm, disk, 0));
+        return HostDisks.manifestInUse(vm, disks.directories().of(vm.name()), disk);
+    }
+}

@@ -1,0 +1,93 @@
+package dev.stardust.vm.worker;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.hypervisor.machine.MachineLife;
+import dev.stardust.hypervisor.machine.MachineStatus.Phase;
+import java.util.HashSet;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Handles the events of one worker, on the {@link Workers} thread. */
+final class SlotObserver implements WorkerHandle.Observer {
+    private static final Logger log = LoggerFactory.getLogger(Workers.class);
+
+    private final Workers workers;
+    private final WorkerSlot slot;
+
+    SlotObserver(Workers workers, WorkerSlot slot) {
+        this.workers = workers;
+        this.slot = slot;
+    }
+
+    @Override
+    public void connected(WorkerHandle worker, Protocol.HelloReply hello) {
+        Set<String> missing = new HashSet<>(slot.machines.keySet());
+        for (MachineInfo info : hello.machines()) {
+            missing.remove(info.vm());
+            if (slot.unwanted.contains(info.vm())) {
+                workers.destroyUnwanted(slot, info.vm(), info.epoch());
+                continue;
+            }
+            MachineInfo before = slot.machines.put(info.vm(), info);
+            workers.register(slot, info);
+            if (slot.ready.isDone() && !info.equals(before) && workers.speaksFor(worker.id(), info.vm())) {
+                workers.listener.machineChanged(info);
+            }
+        }
+        for (String vm : missing) {
+            MachineInfo info = slot.machines.remove(vm);
+            workers.lost(
+                    worker.id(),
+                    new MachineInfo(
+                            vm, info.epoch(), info.tag(), Phase.FAILED, "it is no longer in worker " + worker.id()));
+        }
+        slot.retired = slot.found && !workers.build.equals(hello.build());
+        slot.ready.complete(null);
+        if (slot.retired || (slot.found && slot.strict)) {
+            workers.shutDownIfIdle(slot);
+        }
+    }
+
+    @Override
+    public void event(WorkerHandle worker, String name, JsonNode body) {
+        switch (name) {
+            case Protocol.MACHINE_EVENT -> {
+                MachineInfo info = WorkerCodec.fromTree(body, MachineInfo.class);
+                slot.machines.replace(info.vm(), info);
+                // The reply already confirms a requested destroy. An extra event could be attributed to the VM's
+                // next machine.
+                if (workers.speaksFor(worker.id(), info.vm())
+                        && !(info.phase() == Phase.ENDED && info.reason().equals(MachineLife.DESTROYED))) {
+                    workers.listener.machineChanged(info);
+                }
+            }
+            case Protocol.FAULT_EVENT -> workers.listener.deviceFaulted(WorkerCodec.fromTree(body, DeviceFault.class));
+            default -> workers.listener.workerEvent(worker.id(), name, body);
+        }
+    }
+
+    @Override
+    public void died(WorkerHandle worker, String how) {
+        String reason = workers.fence.deathReason(worker.id(), how);
+        String logTail = WorkerProcess.logTail(worker.folder());
+        workers.slots.remove(worker.id());
+        if (!slot.ending) {
+            log.warn("{}; the end of its log:\n{}", reason, logTail);
+        }
+        workers.cleanUpDeadWorker(worker.folder(), reason, slot.killed);
+        slot.machines.keySet().stream()
+                .filter(vm -> workers.speaksFor(worker.id(), vm))
+                .forEach(workers.machines::remove);
+        slot.ready.completeExceptionally(new WorkerException(
+                WorkerException.Code.LOST, reason + " before it was ready; the end of its log: " + logTail));
+        slot.gone.complete(null);
+    }
+
+    @Override
+    public void refused(WorkerHandle worker, WorkerException why) {
+        if (slot.ready.completeExceptionally(why)) {
+            log.error("worker {} cannot be used: {}", worker.id(), why.getMessage());
+        }
+    }
+}
