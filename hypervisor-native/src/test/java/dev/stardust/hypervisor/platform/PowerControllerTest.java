@@ -73,7 +73,7 @@ class PowerControllerTest {
 
     @Test
     void invalidStateIsRefused() {
-        for (byte[] bad : new byte[][] {{}, {1, 0, 0}, {1, 0, 0, 0, 0}, {2, 0, 0, 0}, {0, 0, 0, 1}}) {
+        for (byte[] bad : new byte[][] {{}, {1, 0, 0}, {1, 0, 0, 0, 0}, {4, 0, 0, 0}, {0, 0, 0, 1}}) {
             assertThrows(IllegalArgumentException.class, () -> power.restore(new UnsafeBuffer(bad)));
         }
     }

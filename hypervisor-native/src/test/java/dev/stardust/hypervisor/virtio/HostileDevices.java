@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.virtio;
 
+import dev.stardust.hypervisor.virtio.mem.HostileMemory;
 import dev.stardust.hypervisor.virtio.balloon.HostileBalloon;
 import dev.stardust.hypervisor.virtio.blk.HostileDisk;
 import dev.stardust.hypervisor.virtio.console.HostileConsole;
@@ -20,7 +21,8 @@ final class HostileDevices {
         all.put("blk", memory -> new HostileDisk(false));
         all.put("blk, read-only", memory -> new HostileDisk(true));
         all.put("console", memory -> new HostileConsole());
-        all.put("net", memory -> new HostileNic());
+        all.put("mem", memory -> new HostileMemory());
+all.put("net", memory -> new HostileNic());
         all.put("rng", memory -> new HostileRng());
         all.put("scsi", memory -> new HostileCd());
         all.put("vsock", memory -> new HostileVsock());

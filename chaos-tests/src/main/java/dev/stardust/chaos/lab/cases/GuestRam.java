@@ -1,5 +1,6 @@
 package dev.stardust.chaos.lab.cases;
 
+import org.agrona.UnsafeApi;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.GuestMemory;
 
@@ -11,12 +12,9 @@ final class GuestRam {
     static void copy(GuestMemory from, GuestMemory to) {
         DirtyBitmap held = DirtyBitmap.forBytes(from.sizeBytes());
         from.addTouched(held);
-        byte[] page = new byte[DirtyBitmap.PAGE_SIZE];
-        held.forEachRun((first, count) -> {
-            for (long at = first; at < first + count; at++) {
-                from.read(at << DirtyBitmap.PAGE_SHIFT, page);
-                to.write(at << DirtyBitmap.PAGE_SHIFT, page);
-            }
-        });
-    }
+copy(from, to, held); }
+
+static void copy(GuestMemory from, GuestMemory to, DirtyBitmap pages) {
+pages.forEachRun((first, count) -> UnsafeApi.copyMemory(from.address() + (first << DirtyBitmap.PAGE_SHIFT), to.address() + (first << DirtyBitmap.PAGE_SHIFT), count << DirtyBitmap.PAGE_SHIFT));
+}
 }
