@@ -41,6 +41,7 @@ final class StateCommand implements Callable<Integer> {
     /** A pseudo-command that waits until the VM is ready. */
     private static final String READY = "ready";
 
+    private static final String ALL_UNCACHED = "all but cachedBootState (goal: at most 0.8; aim: 0.4)";
     private static final String AT_ONCE = "the same command, repeated immediately";
     private static final String OF_QEMU = "CPU time of the clone's QEMU until then";
 
@@ -167,9 +168,9 @@ final class StateCommand implements Callable<Integer> {
         Timings took = new Timings();
         List<String> fields = Stream.of(FastBoot.values()).map(FastBoot::field).toList();
         for (int round = 0; round <= rounds; round++) {
-            for (String on : Stream.concat(Stream.of("none"), fields.stream()).toList()) {
+            for (String on : Stream.concat(Stream.of("none", ALL_UNCACHED), fields.stream()).toList()) {
                 String switches = fields.stream()
-                        .map(field -> field + ": " + field.equals(on))
+                        .map(field -> field + ": " + (on.equals(ALL_UNCACHED) ? !field.equals(FastBoot.CACHED_BOOT_STATE.field()) : field.equals(on)))
                         .collect(Collectors.joining(", "));
                 Files.writeString(
                         file,
