@@ -18,12 +18,13 @@ public record GcPolicy(int idleS, List<String> before, int timeoutS) {
     public static final String MIGRATION = "migration";
     public static final int MAX_TIMEOUT_S = 600;
 
+    private static final List<String> OPERATIONS = List.of(SNAPSHOT, PACK, MIGRATION);
+
     /** The default: no automatic collections. */
     public static final GcPolicy OFF = new GcPolicy(0, List.of(), 30);
 
     private static final int MIN_IDLE_S = 10;
     private static final int MAX_IDLE_S = 24 * 3600;
-    private static final List<String> OPERATIONS = List.of(SNAPSHOT, PACK, MIGRATION);
     private static final Pattern OPERATION = Pattern.compile(String.join("|", OPERATIONS));
     private static final Pattern TIME = Pattern.compile("[1-9][0-9]{0,4}[smh]");
 
