@@ -29,7 +29,8 @@ final class KvmSteps {
             new Step("balloon", KvmSteps::balloon),
             // Steps that need the second node come last, so that the others run without it.
             new Step("migrate", KvmSteps::migrate),
-            new Step("persistent", KvmSteps::persistent));
+            new Step("persistent", KvmSteps::persistent),
+            new Step("hotplug", KvmSteps::hotplug));
 
     /** Creates a file that exists only in the guest's memory: a guest that still has it was resumed, not booted. */
     private static final String MARK_MEMORY = "echo resumed >/dev/mark";
@@ -123,6 +124,15 @@ final class KvmSteps {
             expect(host, cluster.inspect("mover").path("host").asText());
             requireResumed(cluster, "mover");
         }
+    }
+
+    private static void hotplug(KvmCluster cluster) throws IOException, InterruptedException {
+        cluster.addSecondNode();
+        cluster.run(HotplugWalk.RUN);
+        HotplugWalk walk = new HotplugWalk(cluster::cli, 1);
+        walk.take(HotplugWalk.Step.GROW, HotplugWalk.Step.DISK, HotplugWalk.Step.NETWORK);
+        walk.round();
+        requireConfinedOnKvm(cluster, "walker");
     }
 
     /** Each change is made after a save, so only the dirty log can carry it further. */

@@ -66,6 +66,11 @@ public record MachineLayout(
         return addedMib.size();
     }
 
+    /** Returns the memory that is requested from all regions. */
+    public long addedBytes() {
+        return addedMib.stream().mapToLong(mib -> (long) mib << 20).sum();
+    }
+
     public int coresPerSocket() {
         return maxCpus / sockets();
     }

@@ -17,6 +17,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.spec.Shape;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -82,7 +83,8 @@ final class BaseRoutes {
     }
 
     private static void requireOnlyDisks(ResolvedSpec vm) {
-        if (!vm.networks().isEmpty() || !vm.extras().equals(Extras.NONE)) {
+        if (!vm.networks().isEmpty()
+                || !vm.extras().withShape(Shape.DEFAULT).withHardware(null).equals(Extras.NONE)) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
                     "cannot save VM " + vm.name()

@@ -10,6 +10,7 @@ import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.GcStats;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
@@ -49,6 +50,11 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
     @Override
     public CompletionStage<Optional<ResolvedSpec>> newerSpec(VmRecord vm) {
         return BootPlan.newerSpec(catalog, events, host, vm);
+    }
+
+    @Override
+    public boolean allowsHotplug() {
+        return catalog.now().allHaveLevel(HostEntry.HOTPLUG_LEVEL);
     }
 
     private boolean isGuarded(VmRecord vm) {

@@ -52,6 +52,11 @@ public interface Care {
         return null;
     }
 
+    /** Returns whether all hosts can run VMs that have headroom for hotplug. */
+    default boolean allowsHotplug() {
+        return true;
+    }
+
     /** Called when a VM has changed state. */
     default void changed(VmView vm) {}
 

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.guest.GuestAddresses;
 import dev.stardust.vm.guest.GuestAgents;
 import dev.stardust.vm.guest.GuestStatus;
@@ -8,6 +9,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.BiConsumer;
+import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
@@ -108,10 +110,14 @@ final class GuestTracker {
     void onStateChange(VmView view, VmRecord record) {
         String vm = view.name();
         if (HostActor.isExecutingHere(view)) {
-            boolean qemu = view.hypervisor().startsWith(Hypervisor.QEMU.label());
+            Hypervisor hypervisor = Stream.of(Hypervisor.values())
+                    .filter(known -> view.hypervisor().startsWith(known.label()))
+                    .findFirst()
+                    .orElse(Hypervisor.AUTO);
             GuestAddresses assigned = host.network(vm).addresses();
-            GuestAddresses network = qemu ? assigned.withUserNetworks(record.spec()) : assigned;
-            guests.agents().vmRunning(vm, qemu ? record.spec().on(Hypervisor.QEMU) : record.spec(), network);
+            GuestAddresses network =
+                    hypervisor.has(Capability.USER_NETWORK) ? assigned.withUserNetworks(record.spec()) : assigned;
+            guests.agents().vmRunning(vm, record.spec().on(hypervisor), network);
             VmEvent ended = commandEnds.get(vm);
             if (ended != null && view.in(VmState.RUNNING)) {
                 vms.accept(

@@ -149,6 +149,9 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
      */
     public record Step(String vm, VmEvent event, VmRecord record, Consumer<VmReply> reply) implements Command {}
 
+    /** Adds a balloon to a running VM that has none. */
+    public record AttachBalloon(String vm, Consumer<VmReply> reply) implements Command {}
+
     /** Registers the VM of an incoming migration. */
     public record TakeIn(VmRecord record, RemoteMachine machine, Runnable done) implements Command {}
 
@@ -184,6 +187,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     private final GuestTracker guestTracker;
     private final GcRequestHandler gcRequests;
     private final MemoryRequestHandler memoryRequests;
+    private final ReconfigureHandler changes;
     private boolean ready;
 
     private HostActor(
@@ -202,6 +206,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         this.snapshots = bases;
         this.machines = machines;
         volumes = new VolumeLocks(host, bases, vms);
+        changes = new ReconfigureHandler(host, guests.agents(), bases, volumes, context.getSelf());
         memoryRequests = new MemoryRequestHandler(host, guests.agents());
         snapshotRequests = new SnapshotRequestHandler(bases, volumes, guests.agents());
         gcRequests = new GcRequestHandler(context, host, guests.agents(), vms, this::running);
@@ -230,6 +235,11 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     @Override
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
+                .onMessage(Command.class, changes::intercepts, m -> this)
+                .onMessage(Reconfigure.class, m -> handled(() -> changes.handle(m, vms.get(m.vm()))))
+                .onMessage(AttachBalloon.class, m -> handled(() -> changes.handle(m, vms.get(m.vm()))))
+                .onMessage(ReconfigureHandler.Finished.class, m -> handled(() -> changes.handle(m)))
+                .onMessage(VmCommand.Reconfigured.class, m -> forward(m.spec().name(), m, m.reply()))
                 .onMessage(StartVm.class, this::onStartVm)
                 .onMessage(RunAs.class, this::onRunAs)
                 .onMessage(Act.class, this::onAct)

@@ -7,11 +7,14 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SavedState;
 import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.hotplug.BootHardware;
+import dev.stardust.vm.hotplug.ChangeJournal;
+import dev.stardust.vm.hotplug.HotplugHost;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.network.HostNetwork;
 import dev.stardust.vm.persistence.PersistentMemories;
 import dev.stardust.vm.snapshot.Snapshotter;
-import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.start.BootKey;
@@ -36,6 +39,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -61,6 +65,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
 
     private final VmDirectories directories;
     private final VmRecords records;
+    private final ChangeJournal journal;
     private final SavedMemories memories;
     private final HostDisks disks;
     private final VmNetworks networks;
@@ -131,6 +136,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
             Executor blocking) {
         this.directories = new VmDirectories(DataLayout.vms(data));
         this.records = new VmRecords(DataLayout.records(data));
+        this.journal = new ChangeJournal(DataLayout.records(data));
         this.memories = new SavedMemories(DataLayout.bases(data), chunks, lazy);
         this.disks = disks;
         this.networks = new VmNetworks(network);
@@ -229,6 +235,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                 .thenCompose(known -> care.newerSpec(record))
                 .thenCompose(newer -> blocking.get(() -> {
                     VmRecord next = newer.isPresent() ? changed(record, newer.get()) : record;
+                    next = next.withSpec(BootHardware.assign(next.spec(), care.allowsHotplug()));
                     HostDisks.discardDetached(records::spec, next.spec(), folder(next.name()));
                     VmRecord begun = boots.begin(fresh ? BootKey.of(next.spec(), hypervisors) : Optional.empty(), next);
                     disks.prefetch(begun.spec());
@@ -264,11 +271,28 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     }
 
     private void requireFreePorts(ResolvedSpec spec) throws IOException {
-        if (hypervisors.choose(spec) == Hypervisor.QEMU) {
-            FreePorts.require(spec, () -> records.all().values().stream()
-                    .filter(other -> other.state() == VmState.RUNNING)
-                    .map(VmRecord::spec)
-                    .toList());
+        if (hypervisors.choose(spec).has(Capability.USER_NETWORK)) {
+            FreePorts.require(spec, this::runningVms);
+        }
+    }
+
+    private List<ResolvedSpec> runningVms() throws IOException {
+        return records.all().values().stream()
+                .filter(other -> other.state() == VmState.RUNNING)
+                .map(VmRecord::spec)
+                .toList();
+    }
+
+    HotplugHost hotplug() {
+        return new HotplugHost(
+                requests, disks, growth, networks, moves, hypervisors, journal, replicas, this::runningVms);
+    }
+
+    /** Records the hotplug step that the worker completed while the node was killed. */
+    private void recordLastStep(VmRecord record, RemoteMachine machine) throws IOException {
+        Optional<ResolvedSpec> actual = journal.unrecorded(record.spec(), machine);
+        if (actual.isPresent()) {
+            records.save(record.withSpec(actual.get()));
         }
     }
 
@@ -277,7 +301,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                 .orElse(CompletableFuture.completedStage(null));
     }
 
-    private PlacedVm placed(VmRecord record, Function<RemoteMachine, CompletionStage<?>> fillMemory) {
+    PlacedVm placed(VmRecord record, Function<RemoteMachine, CompletionStage<?>> fillMemory) {
         return new PlacedVm(record.name(), record.epoch(), record.spec(), () -> care.permit(record), fillMemory);
     }
 
@@ -404,6 +428,10 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
      * @param running the names of those VMs
      */
     public void resume(Set<String> running) throws IOException {
+        for (VmRecord record : records.all().values()) {
+            workers.machine(record.name())
+                    .ifPresent(machine -> takeOver(record.name(), () -> recordLastStep(record, machine)));
+        }
         Set<String> inUse = new HashSet<>();
         for (VmRecord record : records.all().values()) {
             if (running.contains(record.name())) {
@@ -433,14 +461,6 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                 }
             }
         });
-    }
-
-    WorkerMove moves() {
-        return moves;
-    }
-
-    DiskGrowth growth() {
-        return growth;
     }
 
     /** Destroys a machine whose start was interrupted, because its persistent memory may be incomplete. */

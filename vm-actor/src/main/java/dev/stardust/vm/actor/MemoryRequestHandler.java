@@ -4,9 +4,11 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.guest.GuestAgents;
 import dev.stardust.vm.guest.MemoryCommand;
 import dev.stardust.vm.persistence.PersistentMemories;
+import dev.stardust.vm.spec.Hardware;
 import dev.stardust.vm.spec.StoredSave;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.time.Duration;
@@ -76,8 +78,33 @@ record MemoryRequestHandler(VmHost host, GuestAgents agents) {
 
     /** Persistent regions share the reserve with the balloon. The guest reports their size before, and applies its new limit after. */
     CompletionStage<?> setBalloon(HostActor.HostedVm vm, RemoteMachine machine, long bytes) {
-        if (vm.record().spec().extras().persistentMemory() == null) {
-            return machine.tell("balloon", bytes);
+        ResolvedSpec spec = vm.record().spec();
+        Hardware hardware = spec.extras().hardware();
+        if (hardware != null && !spec.extras().devices().containsKey(DeviceKinds.BALLOON)) {
+            return CompletableFuture.failedStage(new ClusterException(
+                    ErrorCode.REFUSED,
+                    "VM " + spec.name()
+                            + " has no balloon: create it with --balloon, or resize it with 'stardust update "
+                            + spec.name() + " --memory SIZE'"));
+        }
+        if (hardware != null && bytes >= (long) spec.memoryMib() << 20) {
+            return CompletableFuture.failedStage(new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot set a balloon of " + bytes + " bytes in a VM of " + spec.memoryMib()
+                            + " MiB: choose a smaller size"));
+        }
+        if (spec.extras().persistentMemory() == null) {
+            // The balloon also holds the memory by which the VM was shrunk below its size at boot.
+            long withheldMib = hardware == null
+                    ? 0
+                    : Math.max(
+                            0,
+                            hardware.bootMemoryMib()
+                                    - spec.extras()
+                                            .shape()
+                                            .memoryPerNode(spec.memoryMib())
+                                            .get(0));
+            return machine.tell(DeviceKinds.BALLOON, bytes + (withheldMib << 20));
         }
         return sync(machine.name())
                 .thenCompose(synced -> host.persistentMemories().orElseThrow().setBalloon(machine, bytes))

@@ -131,6 +131,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
                 .onMessage(MachineReport.class, this::onMachineReport)
                 .onMessage(ReplaceRecord.class, this::onReplaceRecord)
                 .onMessage(Booted.class, this::onBooted)
+                .onMessage(VmCommand.Reconfigured.class, this::onReconfigured)
                 .onMessage(GracePeriodExpired.class, this::onGracePeriodExpired)
                 .onMessage(Outcome.class, m -> m.life() == life ? apply(m.event(), reply -> {}) : this)
                 .onMessage(RestoreFailed.class, this::onRestoreFailed)
@@ -293,6 +294,18 @@ final class VmActor extends AbstractBehavior<VmCommand> {
                 .withRestartState(record.stoppedIn(), record.restarts())
                 .withStopCause(record.stopCause());
         publish();
+        return this;
+    }
+
+    private Behavior<VmCommand> onReconfigured(VmCommand.Reconfigured m) {
+        if (m.running() ? state != VmState.RUNNING : !state.rests()) {
+            m.reply().accept(VmReply.failed(record.name(), ErrorCode.CONFLICT, "the VM is " + state.label()));
+            return this;
+        }
+
+        record = record.withSpec(m.spec());
+        publish();
+        writer.save(record, () -> m.reply().accept(VmReply.done(record.name())));
         return this;
     }
 

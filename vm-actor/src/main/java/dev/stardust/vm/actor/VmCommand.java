@@ -67,6 +67,10 @@ sealed interface VmCommand {
     /** Replaces the VM's record, and so its epoch, after a migration was completed or aborted. */
     record ReplaceRecord(VmRecord record) implements VmCommand {}
 
+    /** A step of a change has given a running or a stopped VM this spec. */
+    record Reconfigured(ResolvedSpec spec, boolean running, Consumer<VmReply> reply)
+            implements VmCommand, HostActor.Command {}
+
     /** The start has succeeded, with this machine and spec. */
     record Booted(RemoteMachine machine, ResolvedSpec spec) implements VmCommand {}
 

@@ -2,6 +2,7 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.spec.VolumeMount;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -10,6 +11,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * Locks the volumes of this host. At any time a volume is used by one VM that writes, by any number of VMs that read,
@@ -22,6 +24,9 @@ final class VolumeLocks {
 
     /** The volumes with an operation in progress. The thread that finishes the operation removes the entry. */
     private final Set<String> busy = ConcurrentHashMap.newKeySet();
+
+    /** The volumes that running VMs will have after the changes in progress, by VM. */
+    private final Map<String, VolumeUse> reserved = new HashMap<>();
 
     VolumeLocks(VmHost host, BaseSaver bases, Map<String, HostActor.HostedVm> vms) {
         this.host = host;
@@ -43,12 +48,22 @@ final class VolumeLocks {
         return "volume " + volume + " is being copied or changed. Try again when that has finished";
     }
 
+    void reserve(String vm, List<VolumeMount> wanted) {
+        reserved.put(vm, new VolumeUse(vm, VmState.RUNNING.label(), wanted));
+    }
+
+    void unreserve(String vm) {
+        reserved.remove(vm);
+    }
+
     private List<VolumeUse> uses() {
-        return vms.values().stream()
-                .map(kept -> new VolumeUse(
-                        kept.record().name(),
-                        kept.view().state(),
-                        kept.record().spec().extras().volumes()))
+        return Stream.concat(
+                        reserved.values().stream(),
+                        vms.values().stream()
+                                .map(kept -> new VolumeUse(
+                                        kept.record().name(),
+                                        kept.view().state(),
+                                        kept.record().spec().extras().volumes())))
                 .toList();
     }
 

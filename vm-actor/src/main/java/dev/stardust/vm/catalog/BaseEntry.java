@@ -2,6 +2,7 @@ package dev.stardust.vm.catalog;
 
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Workload;
 import java.util.List;
@@ -19,6 +20,7 @@ import java.util.List;
  * @param linux the Linux that the VM booted, or null
  * @param workload the guest's command, or null
  * @param boot what a clone without {@code linux} boots on a restart; older versions omit it
+ * @param extras the shape and hardware of a VM with hotplug, or null
  */
 public record BaseEntry(
         String memory,
@@ -29,12 +31,27 @@ public record BaseEntry(
         Hypervisor hypervisor,
         ImageLinux linux,
         Workload workload,
-        Boot boot) {
+        Boot boot,
+        Extras extras) {
     public BaseEntry {
         disks = List.copyOf(disks);
         // Older versions omit these fields.
         hypervisor = hypervisor == null ? Hypervisor.KVM : hypervisor;
         boot = boot == null ? Boot.TEST_GUEST : boot;
+    }
+
+    /** Creates a base of a VM without hotplug. */
+    public BaseEntry(
+            String memory,
+            String state,
+            int memoryMib,
+            Cpus cpus,
+            List<ResolvedSpec.Disk> disks,
+            Hypervisor hypervisor,
+            ImageLinux linux,
+            Workload workload,
+            Boot boot) {
+        this(memory, state, memoryMib, cpus, disks, hypervisor, linux, workload, boot, null);
     }
 
     /** Creates a base whose clones boot its Linux, or the built-in test guest, on a restart. */
@@ -61,6 +78,11 @@ public record BaseEntry(
                 saved.hypervisor(),
                 saved.linux(),
                 saved.workload(),
-                saved.boot());
+                saved.boot(),
+                saved.extras().hardware() == null
+                        ? null
+                        : Extras.NONE
+                                .withShape(saved.extras().shape())
+                                .withHardware(saved.extras().hardware()));
     }
 }

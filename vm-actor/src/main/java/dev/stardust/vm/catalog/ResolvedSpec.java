@@ -3,6 +3,7 @@ package dev.stardust.vm.catalog;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.vm.catalog.StartSource.Origin;
 import dev.stardust.vm.catalog.StartSource.Restore;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.network.GuestNic;
 import dev.stardust.vm.network.NicSpec;
 import dev.stardust.vm.network.PortForward;
@@ -15,6 +16,7 @@ import dev.stardust.vm.spec.Hardware;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Overhead;
 import dev.stardust.vm.spec.PersistentMemory;
+import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.StoredSave;
 import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
@@ -23,6 +25,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.IntStream;
 
 /**
  * A VM's spec with its image, kernel and snapshot names resolved to content ids. A later change to what a name refers
@@ -403,7 +406,7 @@ public record ResolvedSpec(
     public ResolvedSpec bootAlone() {
         ResolvedSpec shared = new ResolvedSpec(
                 "boot", memoryMib, cpus, Boot.TEST_GUEST, disks, null, null, null, memory, state, false, null);
-        return shared.on(hypervisor);
+        return shared.on(hypervisor).withHardware(extras.hardware());
     }
 
     /** Returns whether the VM resumes from a cached boot. */
@@ -447,7 +450,7 @@ public record ResolvedSpec(
     }
 
     private ResolvedSpec coldBooting(String newName, List<Disk> newDisks, List<Nic> newNetworks) {
-        return starting(newName, newDisks, newNetworks, null, null, null, null);
+        return starting(newName, newDisks, newNetworks, null, null, null, null).withHardware(null);
     }
 
     private ResolvedSpec restoring(String vm, List<Disk> newDisks, List<Nic> nics, Restore from) {
@@ -502,8 +505,9 @@ public record ResolvedSpec(
     /** Returns the host memory in MiB that the VM needs on that hypervisor: guest RAM plus overhead. */
     public int costMib(Hypervisor on) {
         // NAT by passt needs a dedicated worker. Whether the host uses passt is unknown here, so assume that it does.
-        boolean passt =
-                on == Hypervisor.KVM && linux != null && networks.stream().anyMatch(nic -> nic.bridge() == null);
+        boolean passt = !on.driver().has(Capability.USER_NETWORK)
+                && linux != null
+                && networks.stream().anyMatch(nic -> nic.bridge() == null);
         PersistentMemory persistent = extras.persistentMemory();
         boolean ownWorker = strict || passt || extras.mounts() || persistent != null;
         return memoryMib + (persistent == null ? 0 : persistent.costMib()) + Overhead.mib(on, memoryMib, ownWorker);
@@ -602,6 +606,11 @@ public record ResolvedSpec(
         return with(networks, other, hypervisor);
     }
 
+    /** Returns a copy with another machine, or with none if {@code other} is null. */
+    public ResolvedSpec withHardware(Hardware other) {
+        return withExtras(extras.withHardware(other));
+    }
+
     /** Returns a copy with these host directories. */
     public ResolvedSpec withFolders(List<FolderMount> folders) {
         return with(networks, extras.withFolders(folders), hypervisor);
@@ -645,5 +654,13 @@ public record ResolvedSpec(
     /** Returns the host ports that are forwarded to the VM. */
     public List<PortForward> hostPorts() {
         return networks.stream().flatMap(nic -> nic.ports().stream()).toList();
+    }
+
+    /** Returns the positions of the network interfaces that the guest sees. */
+    public List<Integer> attachedNetworks() {
+        return IntStream.range(0, networks.size())
+                .filter(index -> extras.shape().isAttached(Shape.network(index)))
+                .boxed()
+                .toList();
     }
 }

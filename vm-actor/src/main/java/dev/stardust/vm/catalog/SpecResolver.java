@@ -95,7 +95,7 @@ final class SpecResolver {
                 base.boot(),
                 base.disks(),
                 List.of(),
-                Extras.NONE,
+                base.extras(),
                 spec.base(),
                 base.memory(),
                 base.state(),

@@ -14,7 +14,7 @@ import java.util.List;
  * bytes that the guest should give up.
  */
 final class Balloon implements DeviceKind {
-    private static final BalloonSettings SETTINGS = new BalloonSettings(0, true, true, 1_000);
+    private static final int STATS_INTERVAL_MS = 1_000;
 
     @Override
     public String name() {
@@ -28,7 +28,9 @@ final class Balloon implements DeviceKind {
 
     @Override
     public VirtioDevice ofKvm(JsonNode settings, DeviceSetup setup) {
-        return new BalloonDevice(setup.memoryBytes(), SETTINGS);
+        // A guest that was shrunk must not take the memory back.
+        boolean deflateOnOom = !settings.equals(DeviceKinds.IMPLICIT);
+        return new BalloonDevice(setup.mappedBytes(), new BalloonSettings(0, deflateOnOom, true, STATS_INTERVAL_MS));
     }
 
     @Override

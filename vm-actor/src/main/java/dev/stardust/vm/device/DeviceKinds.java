@@ -1,6 +1,7 @@
 package dev.stardust.vm.device;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.TextNode;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -11,6 +12,12 @@ import java.util.stream.Collectors;
 /** Lists all optional device kinds in slot order. Append new kinds at the end, so that saved states stay loadable. */
 public final class DeviceKinds {
     public static final List<DeviceKind> ALL = List.of(new Rng(), new Vsock(), new Balloon(), new Cd(), new Console());
+
+    /** The name of the balloon, which is the only kind that can be added to a running VM. */
+    public static final String BALLOON = "balloon";
+
+    /** The settings of a device that the host added for its own use. */
+    public static final JsonNode IMPLICIT = TextNode.valueOf("implicit");
 
     private DeviceKinds() {}
 

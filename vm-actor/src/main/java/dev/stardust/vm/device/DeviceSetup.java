@@ -12,6 +12,11 @@ public interface DeviceSetup {
     /** Returns the size of the VM's RAM. */
     long memoryBytes();
 
+    /** Returns the size of the RAM together with the headroom for hotplug. */
+    default long mappedBytes() {
+        return memoryBytes();
+    }
+
     /** Opens an image read-only from its extent map. The caller closes it. */
     BlockBackend open(Path extents) throws IOException;
 }

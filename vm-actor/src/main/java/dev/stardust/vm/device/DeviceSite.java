@@ -1,5 +1,8 @@
 package dev.stardust.vm.device;
 
+import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.kvm.KvmDriver;
+import dev.stardust.vm.qemu.QemuDriver;
 import java.io.IOException;
 import java.nio.file.Path;
 
@@ -10,6 +13,11 @@ public interface DeviceSite {
 
     /** Whether the VM runs on QEMU. */
     boolean ofQemu();
+
+    /** Returns whether the VM's hypervisor has the capability. */
+    default boolean has(Capability capability) {
+        return (ofQemu() ? QemuDriver.INSTANCE : KvmDriver.INSTANCE).has(capability);
+    }
 
     /** Whether the guest has an agent. */
     boolean hasAgent();

@@ -1,6 +1,7 @@
 package dev.stardust.vm.device;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.hypervisor.machine.DevicePart;
 import dev.stardust.hypervisor.ratelimit.Rate;
 import dev.stardust.hypervisor.ratelimit.RateLimit;
@@ -24,12 +25,27 @@ import java.util.List;
  * @param mtu the MTU in bytes
  * @param limitMbits the bandwidth limit per direction in Mbit/s, 0 for no limit
  * @param ports published ports, only for QEMU's user network
+ * @param subnet the number of its user network, which is added to the third byte of the addresses; null for 0
  */
-public record Nic(String tap, String socket, String mac, int mtu, int limitMbits, List<PortForward> ports) {
+public record Nic(
+        String tap,
+        String socket,
+        String mac,
+        int mtu,
+        int limitMbits,
+        List<PortForward> ports,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Integer subnet) {
+    /** Keeps the position of an interface that was removed. */
+    public static final Nic DETACHED = new Nic("", null, null, 0, 0);
+
     private static final long BYTES_PER_MBIT = 1_000_000 / 8;
 
     public Nic {
         ports = ports == null ? List.of() : List.copyOf(ports);
+    }
+
+    public Nic(String tap, String socket, String mac, int mtu, int limitMbits, List<PortForward> ports) {
+        this(tap, socket, mac, mtu, limitMbits, ports, null);
     }
 
     /** Creates an interface on a tap or a passt socket. */
@@ -53,7 +69,18 @@ public record Nic(String tap, String socket, String mac, int mtu, int limitMbits
         return tap == null && socket == null;
     }
 
-    private static String name(int index) {
+    /** Returns a copy on another user network. */
+    public Nic onSubnet(int number) {
+        return new Nic(tap, socket, mac, mtu, limitMbits, ports, number == 0 ? null : number);
+    }
+
+    /** Returns the first three bytes of the addresses in a user network, with their dots. */
+    public static String userPrefix(int subnet) {
+        return "10.0." + (2 + subnet) + ".";
+    }
+
+    /** Returns the device's name in reports and in the machine's layout. */
+    public static String name(int index) {
         return "network " + index;
     }
 
@@ -85,6 +112,7 @@ public record Nic(String tap, String socket, String mac, int mtu, int limitMbits
         String id = "net-" + index;
         String host = tap == null
                 ? "user,id=" + id + ",ipv6=off" + (closed ? ",restrict=on" : "")
+                        + (subnet == null ? "" : ",net=" + userPrefix(subnet) + "0/24")
                 : "tap,id=" + id + ",ifname=" + tap + ",script=no,downscript=no";
         String guest = "virtio-net-pci,netdev=" + id + ",mac=" + mac + ",host_mtu=" + mtu;
         return QemuPart.of(name(index), "-netdev", host, "-device", guest)

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.node.TextNode;
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.virtio.VirtioDevice;
 import dev.stardust.hypervisor.virtio.vsock.VsockDevice;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.qemu.QemuPart;
 import java.nio.file.Path;
 
@@ -36,7 +37,7 @@ final class Vsock implements DeviceKind {
 
     @Override
     public JsonNode made(JsonNode wanted, DeviceSite site) {
-        if (site.ofQemu() || (!site.hasAgent() && wanted == null)) {
+        if (!site.has(Capability.VSOCK) || (!site.hasAgent() && wanted == null)) {
             return null;
         }
         String socket = site.folder().resolve(SOCKET).toString();

@@ -5,6 +5,7 @@ import dev.stardust.hypervisor.libc.ListeningSockets;
 import dev.stardust.vm.device.SharedFolder;
 import dev.stardust.vm.network.PidFile;
 import dev.stardust.vm.qemu.Programs;
+import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.FolderMount;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -53,6 +54,24 @@ public final class HostFolders {
         return TAG + index;
     }
 
+    /** Returns the tag of a mounted directory, which stays the same when other directories are added or removed. */
+    public static String tag(Extras vm, FolderMount folder) {
+        return tag(
+                vm.hardware() == null
+                        ? vm.folders().indexOf(folder)
+                        : vm.hardware().folders().get(folder.path()));
+    }
+
+    /** Returns the device that connects to the server of that tag. */
+    public static SharedFolder device(String tag) {
+        return new SharedFolder(tag, tag + SOCKET);
+    }
+
+    /** Starts serving one more directory for a running machine. */
+    public void add(Path vm, String tag, FolderMount folder) throws IOException {
+        start(Virtiofsd.find(), vm, tag, folder);
+    }
+
     /**
      * Starts serving these directories for a machine that is about to be created, replacing earlier servers.
      *
@@ -70,7 +89,7 @@ public final class HostFolders {
             for (FolderMount folder : folders) {
                 String tag = tag(served.size());
                 start(program, vm, tag, folder);
-                served.add(new SharedFolder(tag, tag + SOCKET));
+                served.add(device(tag));
             }
             return served;
         } catch (IOException | RuntimeException e) {
@@ -128,12 +147,20 @@ public final class HostFolders {
 
     /** Stops a VM's virtiofsd processes and removes their files. */
     public void stop(Path vm) throws IOException {
+        stopExcept(vm, List.of());
+    }
+
+    /** Like {@link #stop}, but keeps the servers of these tags. */
+    public void stopExcept(Path vm, List<String> tags) throws IOException {
         if (!Files.isDirectory(vm)) {
             return;
         }
         try (DirectoryStream<Path> pids = Files.newDirectoryStream(vm, TAG + "*" + PID)) {
             for (Path pid : pids) {
                 String tag = pid.getFileName().toString().replace(PID, "");
+                if (tags.contains(tag)) {
+                    continue;
+                }
                 PidFile.process(pid, "--socket-path=" + vm.resolve(tag + SOCKET))
                         .ifPresent(PidFile::end);
                 Files.deleteIfExists(vm.resolve(tag + SOCKET));

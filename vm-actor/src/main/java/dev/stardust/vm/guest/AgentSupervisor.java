@@ -77,7 +77,7 @@ final class AgentSupervisor {
     }
 
     private final boolean clone;
-    private final boolean prepares;
+    private boolean prepares;
     private final boolean command;
     private final HealthCheck check;
     private Phase phase = Phase.CONNECTING;
@@ -108,6 +108,11 @@ final class AgentSupervisor {
         this.command = command;
         this.check = check;
         this.health = check == null ? "" : GuestStatus.STARTING;
+    }
+
+    /** Sets whether the next connection sets the guest up, after a device was added or removed. */
+    void prepares(boolean needed) {
+        prepares = needed;
     }
 
     boolean isUp() {

@@ -4,9 +4,11 @@ import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.device.Nic;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 
 /**
  * The MAC addresses and the IP configuration that a host has assigned to a guest's network interfaces.
@@ -16,8 +18,9 @@ import java.util.List;
  * @param macs the MAC addresses, in interface order
  * @param address the IP configuration of the first interface, in the guest agent's format; null if the guest keeps
  *     its IP addresses
+ * @param further the IP configurations of the other interfaces, by MAC address
  */
-public record GuestAddresses(List<String> macs, String address) {
+public record GuestAddresses(List<String> macs, String address, Map<String, String> further) {
     /** The guest's address, gateway and name server on QEMU's user network. */
     public static final String QEMU_ADDRESS = "10.0.2.15/24,10.0.2.2,10.0.2.3";
 
@@ -31,6 +34,26 @@ public record GuestAddresses(List<String> macs, String address) {
 
     public GuestAddresses {
         macs = List.copyOf(macs);
+        further = Map.copyOf(further);
+    }
+
+    public GuestAddresses(List<String> macs, String address) {
+        this(macs, address, Map.of());
+    }
+
+    /** Returns how many user networks precede that of an interface. A VM without hotplug has the same addresses on all of them. */
+    public static int userSubnet(ResolvedSpec spec, int index) {
+        return spec.extras().hardware() == null
+                ? 0
+                : (int) spec.networks().stream()
+                        .limit(index)
+                        .filter(nic -> nic.bridge() == null)
+                        .count();
+    }
+
+    /** Returns the IP configuration of an interface on QEMU's user network. */
+    public static String userAddress(ResolvedSpec spec, int index) {
+        return QEMU_ADDRESS.replace(Nic.userPrefix(0), Nic.userPrefix(userSubnet(spec, index)));
     }
 
     /**
@@ -59,16 +82,21 @@ public record GuestAddresses(List<String> macs, String address) {
         }
         List<String> all = new ArrayList<>();
         Iterator<String> bridged = macs.iterator();
-        for (ResolvedSpec.Nic nic : spec.networks()) {
-            if (nic.bridge() == null) {
-                all.add(userMac(spec, all.size()));
-            } else if (bridged.hasNext()) {
-                all.add(bridged.next());
-            } else {
+        Map<String, String> others = new HashMap<>();
+        String first = address;
+        for (int index : spec.attachedNetworks()) {
+            boolean nat = spec.networks().get(index).bridge() == null;
+            if (!nat && !bridged.hasNext()) {
                 break;
             }
+            String mac = nat ? userMac(spec, index) : bridged.next();
+            if (!all.isEmpty()) {
+                others.put(mac, nat ? userAddress(spec, index) : DHCP);
+            } else if (nat && !macs.isEmpty()) {
+                first = userAddress(spec, index);
+            }
+            all.add(mac);
         }
-        boolean natFirst = !macs.isEmpty() && spec.networks().get(0).bridge() == null;
-        return new GuestAddresses(all, natFirst ? QEMU_ADDRESS : address);
+        return new GuestAddresses(all, first, others);
     }
 }

@@ -7,9 +7,9 @@ import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.agent.GuestCommand;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.GuestSetup;
 import dev.stardust.vm.spec.HealthCheck;
-import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Workload;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -57,8 +57,8 @@ public final class GuestAgents {
 
     private static final class Guest {
         private final String vm;
-        private final ResolvedSpec spec;
-        private final GuestAddresses network;
+        private ResolvedSpec spec;
+        private GuestAddresses network;
         private final AgentSupervisor supervisor;
         private GuestAgent agent;
         private long connection;
@@ -125,8 +125,7 @@ public final class GuestAgents {
     }
 
     /**
-     * Starts to manage the agent of a running VM. A repeated call only reports the guest's status to the listener
-     * again.
+     * Starts to manage the agent of a running VM. A repeated call updates its spec and reports its status again.
      *
      * @param network the interfaces that the host created for the VM
      */
@@ -134,6 +133,9 @@ public final class GuestAgents {
         loop.execute(() -> {
             Guest known = guests.get(vm);
             if (known != null) {
+                known.spec = spec;
+                known.network = network;
+                known.supervisor.prepares(GuestConfiguration.needsPreparation(spec));
                 listener.statusChanged(vm, known.supervisor.view());
                 return;
             }
@@ -254,7 +256,7 @@ public final class GuestAgents {
             case PREPARE ->
                 then(
                         guest,
-                        GuestConfiguration.prepare(guest.agent, guest.spec),
+                        GuestConfiguration.prepare(guest.agent, guest.spec, guest.network),
                         (done, failure) -> prepared(guest, failure));
             case ASK_WORKLOAD ->
                 then(
@@ -290,7 +292,7 @@ public final class GuestAgents {
         Path folder = vmsDir.resolve(guest.vm);
         guest.connection++;
         // QEMU creates an agent port for every VM, even for the test guest, which has no agent.
-        boolean deaf = guest.spec.hypervisor() == Hypervisor.QEMU && guest.spec.isTestGuest();
+        boolean deaf = guest.spec.hypervisor().has(Capability.AGENT_PORT) && guest.spec.isTestGuest();
         if (deaf || (guest.spec.linux() == null && !AgentConnector.existsIn(folder))) {
             perform(guest, guest.supervisor.absent());
             return;

@@ -72,7 +72,10 @@ final class GuestConfiguration {
 
     /** Returns whether the guest needs {@link #prepare} before its main command. */
     static boolean needsPreparation(ResolvedSpec spec) {
-        return spec.extras().mounts() || spec.extras().persistentMemory() != null || asksAgent(spec.workload());
+        return spec.extras().mounts()
+                || GuestDevices.needsActivation(spec)
+                || spec.extras().persistentMemory() != null
+                || asksAgent(spec.workload());
     }
 
     private static boolean asksAgent(Workload workload) {
@@ -99,7 +102,7 @@ final class GuestConfiguration {
     }
 
     /** Mounts the volumes and host directories one by one, parents first, and then applies the other guest settings. */
-    static CompletionStage<Void> prepare(GuestAgent agent, ResolvedSpec spec) {
+    static CompletionStage<Void> prepare(GuestAgent agent, ResolvedSpec spec, GuestAddresses network) {
         List<Mount> mounts = new ArrayList<>();
         for (VolumeMount volume : spec.extras().volumes()) {
             mounts.add(new Mount(
@@ -107,10 +110,8 @@ final class GuestConfiguration {
                     "volume " + volume.name(),
                     () -> agent.mountVolume(volume.serial(), volume.path(), volume.readOnly())));
         }
-        List<FolderMount> folders = spec.extras().folders();
-        for (int i = 0; i < folders.size(); i++) {
-            FolderMount folder = folders.get(i);
-            String tag = HostFolders.tag(i);
+        for (FolderMount folder : spec.extras().folders()) {
+            String tag = HostFolders.tag(spec.extras(), folder);
             mounts.add(new Mount(
                     folder.path(),
                     "host directory " + folder.folder(),
@@ -120,7 +121,7 @@ final class GuestConfiguration {
             mounts.add(new Mount("/run/persistent", "the persistent memory", agent::mountPersistentMemory));
         }
         mounts.sort(Comparator.comparing(Mount::path));
-        CompletionStage<Void> mounted = CompletableFuture.completedFuture(null);
+        CompletionStage<Void> mounted = GuestDevices.activate(agent, spec, network);
         for (Mount mount : mounts) {
             mounted = mounted.thenCompose(before -> mount.make());
         }

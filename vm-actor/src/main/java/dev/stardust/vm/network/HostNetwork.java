@@ -212,7 +212,12 @@ public final class HostNetwork implements AutoCloseable {
 
     /** Removes all interfaces of a VM. Removing the last NAT interface also removes the bridge and its rules. */
     public synchronized void detach(String vm) {
-        Predicate<GuestNic> ofVm = nic -> nic.vm().equals(vm);
+        detachExcept(vm, List.of());
+    }
+
+    /** Like {@link #detach}, but keeps the interfaces at these positions. */
+    public synchronized void detachExcept(String vm, List<Integer> indexes) {
+        Predicate<GuestNic> ofVm = nic -> nic.vm().equals(vm) && !indexes.contains(nic.index());
         if (state.nics().stream().anyMatch(ofVm)) {
             remove(ofVm);
         }

@@ -1,6 +1,8 @@
 package dev.stardust.vm.persistence;
 
 import dev.stardust.chunk.file.Tool;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.spec.Hardware;
 import dev.stardust.vm.spec.PersistentMemory;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -51,6 +53,16 @@ public record PersistentDevice(long guestAddress, long sizeBytes) {
         return new PersistentDevice(
                 4 * GIB + BitUtil.align(memoryMib * MIB, GIB),
                 BitUtil.align(max + max / OVERHEAD_DIVISOR + FIXED_OVERHEAD, 16 * MIB));
+    }
+
+    /** Returns the device of a VM, above its headroom for hotplug. */
+    public static PersistentDevice of(ResolvedSpec vm) {
+        Hardware hardware = vm.extras().hardware();
+        int belowMib = hardware == null
+                ? vm.memoryMib()
+                : BitUtil.align(hardware.bootMemoryMib(), (int) (GIB / MIB))
+                        + hardware.layout().totalHeadroomMib();
+        return of(belowMib, vm.extras().persistentMemory());
     }
 
     /** Returns the kernel arguments that create the device and make the guest agent mount it. */

@@ -1,5 +1,9 @@
 package dev.stardust.vm.spec;
 
+import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.driver.Driver;
+import dev.stardust.vm.kvm.KvmDriver;
+import dev.stardust.vm.qemu.QemuDriver;
 import java.util.Locale;
 
 /** The hypervisor that runs a VM. */
@@ -14,5 +18,15 @@ public enum Hypervisor {
     /** Returns the name used in output and in deployment files. */
     public String label() {
         return name().toLowerCase(Locale.ROOT);
+    }
+
+    /** Returns the driver. {@link #AUTO} counts as QEMU, which runs on every host. Internal: not part of the supported API. */
+    public Driver driver() {
+        return this == KVM ? KvmDriver.INSTANCE : QemuDriver.INSTANCE;
+    }
+
+    /** Returns whether the hypervisor is known and has the capability. Internal: not part of the supported API. */
+    public boolean has(Capability capability) {
+        return this != AUTO && driver().has(capability);
     }
 }

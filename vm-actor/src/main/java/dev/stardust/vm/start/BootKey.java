@@ -1,7 +1,6 @@
 package dev.stardust.vm.start;
 
 import dev.stardust.chunk.chunk.Blake3;
-import dev.stardust.hypervisor.libc.HostFacts;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.vm.catalog.ImageBoot;
 import dev.stardust.vm.catalog.ImageLinux;
@@ -9,11 +8,9 @@ import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.ResolvedSpec.Nic;
 import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.guest.GuestAddresses;
-import dev.stardust.vm.qemu.Accelerator;
-import dev.stardust.vm.qemu.QemuSupport;
 import dev.stardust.vm.spec.FastBoot;
-import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -28,9 +25,6 @@ import java.util.Optional;
 public final class BootKey {
     /** Increase this whenever the same spec starts to produce a different machine. */
     private static final int VERSION = 1;
-
-    /** Boots cached under the name "kvm" saw an invariant TSC, and are not reused. */
-    private static final String OWN_MACHINE = "kvm-2";
 
     private BootKey() {}
 
@@ -53,7 +47,7 @@ public final class BootKey {
      */
     public static Optional<String> of(ResolvedSpec spec, HypervisorChoice hypervisors) throws IOException {
         ImageLinux linux = spec.linux();
-        boolean qemu = linux != null && hypervisors.choose(spec) == Hypervisor.QEMU;
+
         if (!StartSource.of(spec).isColdBoot()
                 || !HostSystem.IS_LINUX
                 || linux == null
@@ -63,13 +57,13 @@ public final class BootKey {
                 || spec.extras().mounts()
                 || spec.extras().persistentMemory() != null
                 || spec.extras().cd() != null
-                || (!qemu && KernelCommandLine.hasOwnAddress(spec))
+                || (!hypervisors.choose(spec).has(Capability.USER_NETWORK) && KernelCommandLine.hasOwnAddress(spec))
                 || spec.networks().stream().anyMatch(nic -> nic.bridge() != null || nic.mac() != null)) {
             return Optional.empty();
         }
         Input seen = new Input(
                 VERSION,
-                machine(qemu, hypervisors.qemu()),
+                hypervisors.machine(spec),
                 spec.memoryMib(),
                 spec.cpus(),
                 linux.kernel().manifest(),
@@ -82,14 +76,5 @@ public final class BootKey {
                 spec.extras());
         return Optional.of(
                 Blake3.hash(Json.write(seen).getBytes(StandardCharsets.UTF_8)).hex());
-    }
-
-    /** A guest that is not emulated sees the host's CPU, with the features that the host's kernel exposes. */
-    private static String machine(boolean ofQemu, QemuSupport qemu) throws IOException {
-        if (ofQemu && qemu.accelerator() == Accelerator.TCG) {
-            return qemu.machine();
-        }
-        return (ofQemu ? qemu.machine() : OWN_MACHINE) + "/" + System.getProperty("os.version") + "/"
-                + HostFacts.HERE.processor();
     }
 }

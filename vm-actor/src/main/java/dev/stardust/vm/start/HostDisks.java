@@ -14,6 +14,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.DiskLimit;
+import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.volume.HostVolumes;
 import dev.stardust.vm.worker.DiskFiles;
@@ -90,6 +91,45 @@ public final class HostDisks {
         return disks;
     }
 
+    /** Like {@link #prepare} for disks whose files exist and may be in use. */
+    List<DiskFiles> describe(ResolvedSpec spec) throws IOException {
+        List<DiskFiles> disks = new ArrayList<>();
+        for (ResolvedSpec.Disk disk : spec.disks()) {
+            String serial = serial(disks.size());
+            disks.add(DiskFiles.of(
+                    visibleLayers(directories.of(spec.name()), serial, disk), serial, disk.readOnly(), disk.limit()));
+        }
+        for (VolumeMount volume : spec.extras().volumes()) {
+            disks.add(volumes.describe(volume));
+        }
+        return disks;
+    }
+
+    /** Creates the files of a disk that no machine has open, or grows them to the size in the spec. */
+    public void prepareDisk(ResolvedSpec spec, int index) throws IOException {
+        Path folder = directories.of(spec.name());
+        rebase(spec, folder, index);
+        disk(spec.name(), folder, serial(index), spec.disks().get(index));
+    }
+
+    /** Deletes the files of a disk that no machine has open. */
+    public static void delete(Path folder, int disk) throws IOException {
+        // The extent map goes last, so that an interrupted deletion is repeated.
+        try (DirectoryStream<Path> files =
+                Files.newDirectoryStream(folder, serial(disk) + ".{delta,delta.*,extents.*}")) {
+            for (Path each : files) {
+                Files.delete(each);
+            }
+        }
+        Files.deleteIfExists(folder.resolve(serial(disk) + ".extents"));
+    }
+
+    /** A read-only disk always shows its original content. */
+    private static DiskLayers visibleLayers(Path folder, String serial, ResolvedSpec.Disk disk) throws IOException {
+        DiskLayers all = layers(folder, serial);
+        return disk.readOnly() ? new DiskLayers(all.extents(), null, 0, 0) : all;
+    }
+
     /** Moves a written disk onto the manifest that its spec names now. This is how a disk grows. */
     private void rebase(ResolvedSpec spec, Path folder, int disk) throws IOException {
         String wanted = spec.disks().get(disk).manifest();
@@ -132,14 +172,7 @@ public final class HostDisks {
                             .manifest()
                             .hex()
                             .equals(spec.disks().get(disk).manifest())) {
-                // The extent map goes last, so that an interrupted deletion is repeated.
-                try (DirectoryStream<Path> files =
-                        Files.newDirectoryStream(folder, serial(disk) + ".{delta,delta.*,extents.*}")) {
-                    for (Path file : files) {
-                        Files.delete(file);
-                    }
-                }
-                Files.delete(extents);
+                delete(folder, disk);
             }
         }
     }
@@ -158,7 +191,7 @@ public final class HostDisks {
     }
 
     private static String serial(int number) {
-        return "disk-" + number;
+        return Shape.disk(number);
     }
 
     private static DiskLayers layers(Path folder, String serial) throws IOException {
@@ -170,9 +203,7 @@ public final class HostDisks {
 
     private DiskFiles disk(String vm, Path folder, String serial, ResolvedSpec.Disk disk) throws IOException {
         ChunkId began = ChunkId.ofHex(disk.manifest());
-        DiskLayers all = layers(folder, serial);
-        // A read-only disk always shows its original content.
-        DiskLayers layers = disk.readOnly() ? new DiskLayers(all.extents(), null, 0, 0) : all;
+        DiskLayers layers = visibleLayers(folder, serial, disk);
         ChunkId root = root(layers, layers.ground(), began);
         shared.use(vm, root, writeExtentMap(layers.extents(layers.ground()), root));
         prefetchLists.starts(root);

@@ -3,6 +3,7 @@ package dev.stardust.vm.start;
 import dev.stardust.hypervisor.boot.BootException;
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.boot.KernelKind;
+import dev.stardust.hypervisor.libc.HostFacts;
 import dev.stardust.hypervisor.machine.KvmSupport;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.qemu.Accelerator;
@@ -10,6 +11,7 @@ import dev.stardust.vm.qemu.QemuSupport;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.StoredBootFile;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Locale;
 
@@ -72,9 +74,21 @@ public record HypervisorChoice(KvmSupport kvm, QemuSupport qemu) {
                 .orElseGet(() -> isLinux(Path.of(boot.kernel())));
     }
 
+    /** Returns the accelerator of a VM on QEMU, or null for Stardust's own VMM. */
+    Accelerator accelerator(ResolvedSpec spec) {
+        return choose(spec) == Hypervisor.QEMU ? qemu.accelerator() : null;
+    }
+
+    /** Names the machine that a guest sees. Unless it is emulated, that includes the host's CPU with the features that the host's kernel exposes. */
+    String machine(ResolvedSpec spec) throws IOException {
+        // Boots cached under the name "kvm" saw an invariant TSC, and are not reused.
+        String type = accelerator(spec) == null ? "kvm-2" : qemu.machine();
+        return emulates(spec) ? type : type + "/" + System.getProperty("os.version") + "/" + HostFacts.HERE.processor();
+    }
+
     /** Returns whether the VM runs in software emulation (QEMU with TCG) on this host. */
-    boolean emulates(ResolvedSpec spec) {
-        return choose(spec) == Hypervisor.QEMU && qemu().accelerator() == Accelerator.TCG;
+    public boolean emulates(ResolvedSpec spec) {
+        return accelerator(spec) == Accelerator.TCG;
     }
 
     /**

@@ -55,11 +55,11 @@ public final class KernelCommandLine {
             }
         }
         if (spec.extras().persistentMemory() != null) {
-            add(
-                    words,
-                    PersistentDevice.of(spec.memoryMib(), spec.extras().persistentMemory())
-                            .kernelArguments(),
-                    "");
+            add(words, PersistentDevice.of(spec).kernelArguments(), "");
+        }
+        if (spec.extras().hardware() != null) {
+            // Headroom above 4 GiB would make Linux set aside 64 MiB for bounce buffers, which virtio does not use.
+            add(words, "swiotlb=", "noforce");
         }
         if (!hasOwnAddress(spec)) {
             add(words, ADDRESS, address);

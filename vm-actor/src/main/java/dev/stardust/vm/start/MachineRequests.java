@@ -8,12 +8,15 @@ import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.device.DeviceKind;
 import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.device.DeviceSite;
+import dev.stardust.vm.driver.Driver;
 import dev.stardust.vm.folder.HostFolders;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.persistence.PersistentDevice;
-import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Hardware;
 import dev.stardust.vm.worker.CreateMachine;
 import dev.stardust.vm.worker.Devices;
+import dev.stardust.vm.worker.DiskFiles;
 import dev.stardust.vm.worker.FileTree;
 import dev.stardust.vm.worker.PersistentBlock;
 import dev.stardust.vm.worker.Workers;
@@ -22,6 +25,7 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
@@ -78,41 +82,67 @@ public final class MachineRequests {
         requireSupported(spec, source);
         Path folder = directories.of(vm.name());
         Path log = directories.serialLog(vm.name());
-        boolean qemu = hypervisors.choose(spec) == Hypervisor.QEMU;
+        Driver driver = hypervisors.choose(spec).driver();
         logBegins.put(vm.name(), Files.exists(log) ? Files.size(log) : 0L);
         if (workers.machine(vm.name()).isEmpty()) {
             memories.release(folder);
             removeSockets(folder);
         }
-        Devices devices = devices(spec, folder, qemu);
+        networks.retain(spec);
+        for (int index : spec.attachedNetworks()) {
+            networks.attach(spec, index, driver);
+        }
+        folders.serve(folder, spec.extras().folders());
         try {
-            return new CreateMachine(
-                    vm.name(),
-                    vm.epoch(),
-                    spec.memoryMib(),
-                    spec.cpus(),
-                    source.isColdBoot()
-                            ? bootFiles.prepare(spec, folder, networks.address(vm.name(), devices.nics()))
-                            : null,
+            Devices devices = devices(spec);
+            String address = spec.attachedNetworks().stream()
+                    .findFirst()
+                    .map(index -> networks.address(spec, index, driver))
+                    .orElse(null);
+            return request(
+                    vm,
+                    source.isColdBoot() ? bootFiles.prepare(spec, folder, address) : null,
                     memoryFile(source, loading, folder, isAlone(devices, spec)),
-                    log.toString(),
                     disks.prepare(spec, folder),
                     devices,
-                    qemu ? hypervisors.qemu().accelerator() : null,
-                    source instanceof StartSource.IncomingMigration migration ? migration.tag() : "",
-                    persistentBlock(spec));
+                    source instanceof StartSource.IncomingMigration migration ? migration.tag() : "");
         } catch (IOException | RuntimeException e) {
             folders.stop(folder);
             throw e;
         }
     }
 
+    /** Describes the hardware of a VM whose files and networks exist, without changing them. */
+    public CreateMachine describe(PlacedVm vm) throws IOException {
+        return request(vm, null, null, disks.describe(vm.spec()), devices(vm.spec()), "");
+    }
+
+    private CreateMachine request(
+            PlacedVm vm, Boot boot, String base, List<DiskFiles> files, Devices devices, String tag) {
+        ResolvedSpec spec = vm.spec();
+        Hardware hardware = spec.extras().hardware();
+        ResolvedSpec atBoot = hardware == null ? spec : spec.sized(hardware.bootCpus(), hardware.bootMemoryMib());
+        return new CreateMachine(
+                vm.name(),
+                vm.epoch(),
+                atBoot.memoryMib(),
+                atBoot.cpus(),
+                boot,
+                base,
+                directories.serialLog(vm.name()).toString(),
+                files,
+                devices,
+                hypervisors.accelerator(spec),
+                tag,
+                persistentBlock(spec),
+                hardware == null ? null : hardware.layout());
+    }
+
     private PersistentBlock persistentBlock(ResolvedSpec spec) {
         if (spec.extras().persistentMemory() == null) {
             return null;
         }
-        PersistentDevice device =
-                PersistentDevice.of(spec.memoryMib(), spec.extras().persistentMemory());
+        PersistentDevice device = PersistentDevice.of(spec);
         return new PersistentBlock(
                 device.guestAddress(),
                 device.sizeBytes(),
@@ -154,15 +184,26 @@ public final class MachineRequests {
         }
     }
 
-    private Devices devices(ResolvedSpec spec, Path folder, boolean qemu) throws IOException {
-        DeviceSite site = new Site(folder, qemu, spec.linux() != null, disks, spec.name());
+    private Devices devices(ResolvedSpec spec) throws IOException {
+        DeviceSite site = new Site(
+                directories.of(spec.name()),
+                hypervisors.accelerator(spec) != null,
+                spec.linux() != null,
+                disks,
+                spec.name());
         Map<String, JsonNode> made = new HashMap<>();
         for (DeviceKind kind : DeviceKinds.ALL) {
             made.put(kind.key(), kind.made(spec.extras().devices().get(kind.key()), site));
         }
+        Hardware hardware = spec.extras().hardware();
+        if (hardware != null && hardware.layout().slots().containsKey(DeviceKinds.BALLOON)) {
+            made.putIfAbsent(DeviceKinds.BALLOON, DeviceKinds.IMPLICIT);
+        }
         return new Devices(
-                networks.attach(spec.name(), spec, qemu),
-                folders.serve(folder, spec.extras().folders()),
+                networks.describe(spec, hypervisors.choose(spec).driver()),
+                spec.extras().folders().stream()
+                        .map(folder -> HostFolders.device(HostFolders.tag(spec.extras(), folder)))
+                        .toList(),
                 made);
     }
 

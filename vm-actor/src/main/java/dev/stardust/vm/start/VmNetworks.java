@@ -3,13 +3,18 @@ package dev.stardust.vm.start;
 import dev.stardust.hypervisor.memory.ProcessMemory;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.device.Nic;
+import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.driver.Driver;
 import dev.stardust.vm.guest.GuestAddresses;
 import dev.stardust.vm.network.GuestNic;
 import dev.stardust.vm.network.HostNetwork;
+import dev.stardust.vm.spec.Shape;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.stream.Collectors;
 
 /**
  * Creates the network interfaces that a VM's spec requests, and reports the addresses that they were given.
@@ -23,53 +28,77 @@ public final class VmNetworks {
         this.network = network;
     }
 
-    /** Creates the interfaces for a VM's machine. */
-    List<Nic> attach(String vm, ResolvedSpec spec, boolean qemu) throws IOException {
-        List<Nic> nics = new ArrayList<>();
-        for (int i = 0; i < spec.networks().size(); i++) {
+    /** Creates the host's side of an interface, unless the driver provides it. */
+    public void attach(ResolvedSpec spec, int index, Driver driver) throws IOException {
+        ResolvedSpec.Nic nic = spec.networks().get(index);
+        if (nic.limitMbits() != 0 && !driver.has(Capability.NETWORK_LIMITS)) {
+            throw new IOException(
+                    "VM " + spec.name()
+                            + " has a network bandwidth limit, which QEMU does not support. Remove the limit, or run the VM on KVM");
+        }
+        if (!isUserNetwork(nic, driver)) {
+            network.attach(spec.name(), index, nic.wanted(), nic.address());
+        }
+    }
+
+    private static boolean isUserNetwork(ResolvedSpec.Nic nic, Driver driver) {
+        return nic.bridge() == null && driver.has(Capability.USER_NETWORK);
+    }
+
+    /** Returns the interfaces for a worker, after {@link #attach}. */
+    public List<Nic> describe(ResolvedSpec spec, Driver driver) {
+        List<Nic> nics = new ArrayList<>(Collections.nCopies(spec.networks().size(), Nic.DETACHED));
+        for (int i : spec.attachedNetworks()) {
             ResolvedSpec.Nic nic = spec.networks().get(i);
-            if (qemu && nic.limitMbits() != 0) {
-                throw new IOException("VM " + vm
-                        + " has a network bandwidth limit, which QEMU does not support. Remove the limit, or run the"
-                        + " VM on KVM");
+            if (isUserNetwork(nic, driver)) {
+                nics.set(
+                        i,
+                        Nic.madeUp(i, GuestAddresses.userMac(spec, i), nic.mtu(), nic.ports())
+                                .onSubnet(GuestAddresses.userSubnet(spec, i)));
+            } else {
+                GuestNic made = find(spec.name(), i);
+                nics.set(i, new Nic(made.tap(), made.socket(), made.mac(), made.mtu(), nic.limitMbits()));
             }
-            if (qemu && nic.bridge() == null) {
-                nics.add(Nic.madeUp(i, GuestAddresses.userMac(spec, i), nic.mtu(), nic.ports()));
-                continue;
-            }
-            GuestNic made = network.attach(vm, i, nic.wanted(), nic.address());
-            nics.add(new Nic(made.tap(), made.socket(), made.mac(), made.mtu(), nic.limitMbits()));
         }
         return nics;
     }
 
-    /**
-     * Returns the IP configuration of the first interface in the guest agent's format, or null if there is no
-     * interface.
-     */
-    String address(String vm, List<Nic> nics) {
-        if (nics.isEmpty()) {
-            return null;
-        }
-        return nics.get(0).isMadeUp() ? GuestAddresses.QEMU_ADDRESS : address(vm);
+    private GuestNic find(String vm, int index) {
+        return network.nics().stream()
+                .filter(nic -> nic.vm().equals(vm) && nic.index() == index)
+                .findFirst()
+                .orElseThrow(() -> new IllegalStateException(
+                        "the host has lost interface " + Shape.network(index) + " of VM " + vm + ": restart the VM"));
+    }
+
+    /** Returns the IP configuration of an attached interface in the guest agent's format. */
+    public String address(ResolvedSpec spec, int index, Driver driver) {
+        return isUserNetwork(spec.networks().get(index), driver)
+                ? GuestAddresses.userAddress(spec, index)
+                : address(find(spec.name(), index));
+    }
+
+    private static String address(GuestNic nic) {
+        return nic.address() == null ? GuestAddresses.DHCP : nic.address() + "," + nic.gateway() + "," + nic.gateway();
     }
 
     /** Returns the interfaces that the host has created for a VM. */
     public GuestAddresses of(String vm) {
-        List<String> macs = network.nics().stream()
+        List<GuestNic> nics = network.nics().stream()
                 .filter(nic -> nic.vm().equals(vm))
                 .sorted(Comparator.comparing(GuestNic::index))
-                .map(GuestNic::mac)
                 .toList();
-        return macs.isEmpty() ? GuestAddresses.NONE : new GuestAddresses(macs, address(vm));
+        return nics.isEmpty()
+                ? GuestAddresses.NONE
+                : new GuestAddresses(
+                        nics.stream().map(GuestNic::mac).toList(),
+                        address(nics.get(0)),
+                        nics.stream().skip(1).collect(Collectors.toMap(GuestNic::mac, VmNetworks::address)));
     }
 
-    private String address(String vm) {
-        return network.nics().stream()
-                .filter(nic -> nic.vm().equals(vm) && nic.index() == 0 && nic.address() != null)
-                .map(nic -> nic.address() + "," + nic.gateway() + "," + nic.gateway())
-                .findFirst()
-                .orElse(GuestAddresses.DHCP);
+    /** Removes the host's side of the interfaces that the spec does not attach. */
+    public void retain(ResolvedSpec spec) {
+        network.detachExcept(spec.name(), spec.attachedNetworks());
     }
 
     /** Returns why the VM's network does not work, or an empty string. */

@@ -87,7 +87,12 @@ public final class HostVolumes {
             throw new IOException("volume " + volume.name() + " has " + sizeMib + " MiB, but the VM requests "
                     + volume.sizeMib() + " MiB. Enlarge it with 'stardust volume resize'");
         }
-        DiskFiles files = DiskFiles.of(layers, volume.serial(), volume.readOnly(), DiskLimit.NONE);
+        return describe(volume);
+    }
+
+    /** Returns an existing volume as a disk, even if it is in use. */
+    public DiskFiles describe(VolumeMount volume) throws IOException {
+        DiskFiles files = DiskFiles.of(layers(volume.name()), volume.serial(), volume.readOnly(), DiskLimit.NONE);
         return volume.replicated() == null ? files : files.withCopies();
     }
 

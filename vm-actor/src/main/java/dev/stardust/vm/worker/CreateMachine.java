@@ -5,12 +5,15 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.hypervisor.machine.MachineSpec;
+import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Hypervisor;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 
 /**
  * The request from a node to a worker to create a VM's machine. Paths are absolute.
@@ -143,11 +146,44 @@ public record CreateMachine(
                 path(base),
                 path(serialLog),
                 path(serialLog).resolveSibling(CONSOLE),
-                disks.stream()
-                        .map(d -> new MachineSpec.Disk(
-                                d.serial(), d.readOnly(), d.limit().rateLimit()))
-                        .toList(),
+                disks.stream().filter(this::attaches).map(DiskFiles::settings).toList(),
                 layout);
+    }
+
+    /** Returns the hypervisor that runs the machine. */
+    public Hypervisor hypervisor() {
+        return qemu == null ? Hypervisor.KVM : Hypervisor.QEMU;
+    }
+
+    /** Returns whether the guest sees that disk. */
+    private boolean attaches(DiskFiles disk) {
+        return layout == null || layout.slots().containsKey(disk.serial());
+    }
+
+    /** Selects the attached or the detached disks among the backends of all {@link #disks}. */
+    List<BlockBackend> backends(List<BlockBackend> all, boolean attached) {
+        return IntStream.range(0, all.size())
+                .filter(i -> (layout == null || attaches(disks.get(i))) == attached)
+                .mapToObj(all::get)
+                .toList();
+    }
+
+    /** Returns this machine after a hotplug operation. */
+    CreateMachine changed(List<DiskFiles> newDisks, Devices newDevices, MachineLayout newLayout) {
+        return new CreateMachine(
+                vm,
+                epoch,
+                memoryMib,
+                cpus,
+                boot,
+                base,
+                serialLog,
+                newDisks,
+                newDevices,
+                qemu,
+                tag,
+                persistent,
+                newLayout);
     }
 
     /** Whether the base is loaded lazily, which requires a dedicated worker. */

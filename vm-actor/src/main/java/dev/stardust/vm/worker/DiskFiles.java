@@ -1,6 +1,7 @@
 package dev.stardust.vm.worker;
 
 import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.hypervisor.machine.MachineSpec;
 import dev.stardust.vm.spec.DiskLimit;
 import java.nio.file.Path;
 
@@ -61,5 +62,9 @@ public record DiskFiles(
     /** Returns the layers. Without a delta file, only the extent map is used. */
     DiskLayers layers() {
         return new DiskLayers(Path.of(extents), delta == null ? null : Path.of(delta), ground, top);
+    }
+
+    MachineSpec.Disk settings() {
+        return new MachineSpec.Disk(serial, readOnly, limit.rateLimit());
     }
 }

@@ -1,10 +1,11 @@
 package dev.stardust.vm.worker;
 
-import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.machine.ExtensibleMachine;
+import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.machine.Machine;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.machine.MachineStatus;
+import dev.stardust.hypervisor.machine.Resources;
 import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import java.util.ArrayDeque;
@@ -20,6 +21,7 @@ import java.util.function.Supplier;
 public final class HostedMachine {
     private volatile CreateMachine spec;
     private final BuiltMachine built;
+    private volatile List<BlockBackend> disks;
     private volatile Placement placement;
 
     /** The machine's uptime when it was renamed to this VM. */
@@ -38,6 +40,7 @@ public final class HostedMachine {
     HostedMachine(CreateMachine spec, BuiltMachine built) {
         this.spec = spec;
         this.built = built;
+        this.disks = built.disks();
         this.placement = new Placement(spec.epoch(), spec.tag());
     }
 
@@ -45,7 +48,7 @@ public final class HostedMachine {
         return spec.vm();
     }
 
-    /** Returns the creation request. The epoch and tag may have changed since. */
+    /** Returns the creation request with the current hardware. The epoch and tag may have changed since. */
     public CreateMachine spec() {
         return spec;
     }
@@ -82,7 +85,23 @@ public final class HostedMachine {
 
     /** The disks in the order of the spec. */
     public List<BlockBackend> disks() {
-        return built.disks();
+        return disks;
+    }
+
+    HardwareChanger<?> changer() {
+        return built.changer();
+    }
+
+    /** Takes the result of a hotplug operation. */
+    synchronized void changed(CreateMachine next, List<BlockBackend> backends) {
+        spec = next;
+        disks = List.copyOf(backends);
+    }
+
+    private synchronized void closeDetachedDisks() {
+        try (Resources detached = new Resources()) {
+            spec.backends(disks, false).forEach(detached::add);
+        }
     }
 
     /** Starts an empty dirty page log, and closes the previous one. Blocks. Internal: not part of the supported API. */
@@ -160,7 +179,8 @@ public final class HostedMachine {
             for (Supplier<CompletionStage<Void>> step : beforeDestroy) {
                 steps = steps.thenCompose(done -> step.get()).exceptionally(failure -> null);
             }
-            destroyed = steps.thenCompose(done -> machine().destroy());
+            destroyed = steps.thenCompose(done -> machine().destroy())
+                    .whenComplete((done, failure) -> closeDetachedDisks());
         }
         return destroyed;
     }

@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.hypervisor.machine.DevicePart;
 import dev.stardust.hypervisor.machine.KvmMachine;
 import dev.stardust.hypervisor.machine.MachineListener;
@@ -7,15 +8,16 @@ import dev.stardust.hypervisor.machine.ReadyCores;
 import dev.stardust.hypervisor.machine.Resources;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.hypervisor.virtio.net.NetDevice;
+import dev.stardust.vm.device.DeviceKind;
+import dev.stardust.vm.device.Nic;
 import dev.stardust.vm.device.SharedFolder;
 import dev.stardust.vm.disk.DiskOpener;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 
 /** Creates machines on Stardust's own KVM-based VMM, inside the worker process. */
-final class KvmMachineFactory implements MachineFactory {
+final class KvmMachineFactory implements MachineFactory, DeviceMaker<DevicePart> {
     private final DiskOpener opener;
     private final ReadyCores cores;
 
@@ -41,8 +43,15 @@ final class KvmMachineFactory implements MachineFactory {
         try {
             MachineParts parts = new MachineParts(spec, opener, events, opened);
             List<BlockBackend> disks = parts.disks();
-            KvmMachine machine = KvmMachine.create(spec.machineSpec(), disks, devices(parts), listener, cores);
-            return BuiltMachine.of(machine, disks);
+            List<DevicePart> devices = create(parts, name -> true);
+            for (DevicePart part : devices) {
+                if (expectsNewIdentity(spec) && part.device() instanceof NetDevice network) {
+                    network.expectCopy();
+                }
+            }
+            KvmMachine machine =
+                    KvmMachine.create(spec.machineSpec(), spec.backends(disks, true), devices, listener, cores);
+            return BuiltMachine.of(machine, disks, new HardwareChanger<>(machine::hotplug, this, opener));
         } catch (IOException | RuntimeException e) {
             opened.closeAfter(e);
             throw e;
@@ -72,24 +81,24 @@ final class KvmMachineFactory implements MachineFactory {
         }
     }
 
-    private static List<DevicePart> devices(MachineParts parts) throws IOException {
-        List<DevicePart> made = new ArrayList<>();
-        Devices devices = parts.spec().devices();
-        for (int i = 0; i < devices.nics().size(); i++) {
-            made.add(devices.nics().get(i).ofKvm(i));
-            parts.opened().add(made.get(i).device());
-            if (expectsNewIdentity(parts.spec()) && made.get(i).device() instanceof NetDevice network) {
-                network.expectCopy();
-            }
-        }
-        devices.forEachOther((kind, settings) ->
-                made.add(new DevicePart(kind.name(), parts.opened().add(kind.ofKvm(settings, parts)))));
-        for (SharedFolder folder : devices.folders()) {
-            DevicePart part = folder.ofKvm(parts.folder());
-            parts.opened().add(part.device());
-            made.add(part);
-        }
-        return made;
+    @Override
+    public DevicePart network(Nic nic, int index, MachineParts parts) {
+        return opened(nic.ofKvm(index), parts);
+    }
+
+    @Override
+    public DevicePart folder(SharedFolder folder, MachineParts parts) {
+        return opened(folder.ofKvm(parts.folder()), parts);
+    }
+
+    @Override
+    public DevicePart other(DeviceKind kind, JsonNode settings, MachineParts parts) throws IOException {
+        return opened(new DevicePart(kind.name(), kind.ofKvm(settings, parts)), parts);
+    }
+
+    private static DevicePart opened(DevicePart part, MachineParts parts) {
+        parts.opened().add(part.device());
+        return part;
     }
 
     /**

@@ -48,7 +48,8 @@ final class MachineOps implements AutoCloseable {
     MachineOps(MachineTable table, MachineFactory factory, Map<String, WorkerOp> extensions, EventSink events) {
         this.table = table;
         this.factory = factory;
-        this.extensions = Map.copyOf(extensions);
+        this.extensions = new HashMap<>(extensions);
+        this.extensions.putAll(HotplugOps.all());
         this.events = events;
         this.own = new HashMap<>(Map.ofEntries(
                 entry(Protocol.CREATE, body -> empty(create(body))),

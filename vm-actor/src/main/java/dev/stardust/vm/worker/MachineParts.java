@@ -31,14 +31,23 @@ record MachineParts(CreateMachine spec, DiskOpener opener, EventSink events, Res
         return opener.openLayers(new DiskLayers(extents, null, 0, 0), true, events::emit);
     }
 
+    @Override
+    public long mappedBytes() {
+        return memoryBytes() + (spec.layout() == null ? 0 : (long) spec.layout().totalHeadroomMib() << 20);
+    }
+
     /** Opens the disks, in order. */
     List<BlockBackend> disks() throws IOException {
         List<BlockBackend> disks = new ArrayList<>();
         for (DiskFiles files : spec.disks()) {
-            VolumeBlockBackend disk = opener.openLayers(files.layers(), files.readOnly(), events::emit);
-            disks.add(opened.add(
-                    files.replicated() ? disk.withOutbox(Path.of(files.delta()).getParent(), events::emit) : disk));
+            disks.add(disk(files));
         }
         return disks;
+    }
+
+    BlockBackend disk(DiskFiles files) throws IOException {
+        VolumeBlockBackend disk = opener.openLayers(files.layers(), files.readOnly(), events::emit);
+        return opened.add(
+                files.replicated() ? disk.withOutbox(Path.of(files.delta()).getParent(), events::emit) : disk);
     }
 }

@@ -1,22 +1,25 @@
 package dev.stardust.vm.worker;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.machine.MachineListener;
 import dev.stardust.hypervisor.machine.Resources;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
+import dev.stardust.vm.device.DeviceKind;
+import dev.stardust.vm.device.Nic;
+import dev.stardust.vm.device.SharedFolder;
 import dev.stardust.vm.disk.DiskOpener;
 import dev.stardust.vm.qemu.QemuHost;
 import dev.stardust.vm.qemu.QemuMachine;
 import dev.stardust.vm.qemu.QemuPart;
 import dev.stardust.vm.qemu.QemuSpec;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongConsumer;
 
 /** Creates machines that run in QEMU processes. The worker serves their disks to QEMU. */
-final class QemuMachineFactory implements MachineFactory {
+final class QemuMachineFactory implements MachineFactory, DeviceMaker<QemuPart> {
     private final DiskOpener opener;
     private final boolean confined;
     private final LongConsumer afterStart;
@@ -47,32 +50,35 @@ final class QemuMachineFactory implements MachineFactory {
             QemuSpec whole = new QemuSpec(
                     spec.machineSpec(),
                     parts.folder(),
-                    devices(parts),
+                    create(parts, name -> true),
                     spec.persistent() == null
                             ? null
                             : opened.add(spec.persistent().create()));
-            return BuiltMachine.of(QemuMachine.create(whole, disks, listener, host), disks);
+            QemuMachine machine = QemuMachine.create(whole, spec.backends(disks, true), listener, host);
+            return BuiltMachine.of(machine, disks, new HardwareChanger<>(machine::hotplug, this, opener));
         } catch (IOException | RuntimeException e) {
             opened.closeAfter(e);
             throw e;
         }
     }
 
-    private List<QemuPart> devices(MachineParts parts) throws IOException {
-        List<QemuPart> made = new ArrayList<>();
-        Devices devices = parts.spec().devices();
-        for (int i = 0; i < devices.nics().size(); i++) {
-            // On other systems only this keeps the guest from reaching the node on the host's loopback address.
-            made.add(devices.nics().get(i).ofQemu(i, confined && !HostSystem.IS_LINUX));
+    @Override
+    public QemuPart network(Nic nic, int index, MachineParts parts) {
+        // On other systems only this keeps the guest from reaching the node on the host's loopback address.
+        return nic.ofQemu(index, confined && !HostSystem.IS_LINUX);
+    }
+
+    @Override
+    public QemuPart folder(SharedFolder folder, MachineParts parts) {
+        return folder.ofQemu();
+    }
+
+    @Override
+    public QemuPart other(DeviceKind kind, JsonNode settings, MachineParts parts) throws IOException {
+        QemuPart part = kind.ofQemu(settings, parts);
+        if (part.drive() != null) {
+            parts.opened().add(part.drive());
         }
-        devices.forEachOther((kind, settings) -> {
-            QemuPart part = kind.ofQemu(settings, parts);
-            made.add(part);
-            if (part.drive() != null) {
-                parts.opened().add(part.drive());
-            }
-        });
-        devices.folders().forEach(folder -> made.add(folder.ofQemu()));
-        return made;
+        return part;
     }
 }

@@ -10,6 +10,7 @@ import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.persistence.save.RejectedSaveException;
 import dev.stardust.vm.worker.EventSink;
 import dev.stardust.vm.worker.HostedMachine;
@@ -82,7 +83,7 @@ final class MemoryService {
                 opened.key(),
                 !vm.spec().devices().folders().isEmpty());
         transfer = new SaveTransfer(this, saver, opened.minimum());
-        if (vm.spec().qemu() != null) {
+        if (vm.spec().hypervisor().has(Capability.SYNC_ON_PAUSE)) {
             saver.beforePause = this::flushDisks;
         }
     }

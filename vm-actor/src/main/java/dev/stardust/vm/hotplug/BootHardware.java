@@ -1,0 +1,113 @@
+package dev.stardust.vm.hotplug;
+
+import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.hypervisor.machine.MachineLayout;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.device.DeviceKinds;
+import dev.stardust.vm.device.Nic;
+import dev.stardust.vm.folder.HostFolders;
+import dev.stardust.vm.spec.FolderMount;
+import dev.stardust.vm.spec.Hardware;
+import dev.stardust.vm.spec.Shape;
+import dev.stardust.vm.spec.VolumeMount;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.agrona.BitUtil;
+
+/** Chooses the headroom and the device slots of a VM that is about to boot. */
+public final class BootHardware {
+    private static final int MIN_DEFAULT_CPUS = 8;
+    private static final int MAX_CPUS = 32;
+    private static final int MIN_HEADROOM_MIB = 2 << 10;
+    private static final int MAX_DEFAULT_HEADROOM_MIB = 64 << 10;
+
+    private BootHardware() {}
+
+    /**
+     * Returns the spec with new hardware. A VM that resumes saved memory keeps the hardware of that memory.
+     *
+     * @param supported whether all hosts support hotplug, so that the VM can still migrate to any of them
+     */
+    public static ResolvedSpec assign(ResolvedSpec spec, boolean supported) {
+        if (!StartSource.of(spec).isColdBoot()) {
+            return spec;
+        }
+        boolean wanted = supported || !spec.extras().shape().equals(Shape.DEFAULT);
+        return spec.withHardware(wanted && isPossible(spec) ? of(spec) : null);
+    }
+
+    static boolean isPossible(ResolvedSpec spec) {
+        return spec.linux() != null && HostSystem.IS_LINUX;
+    }
+
+    private static Hardware of(ResolvedSpec spec) {
+        Shape shape = spec.extras().shape();
+        int count = spec.cpus().count();
+        List<Integer> perSocket = shape.cpusPerSocket(count);
+        int maxCpus = shape.maxCpus() > 0 ? shape.maxCpus() : Math.max(MIN_DEFAULT_CPUS, 2 * count);
+        int cores = Math.max(
+                Collections.max(perSocket), Math.min(MAX_CPUS, maxCpus + shape.sockets() - 1) / shape.sockets());
+
+        List<Integer> perNode = shape.memoryPerNode(spec.memoryMib());
+        int bootMib = perNode.get(0);
+        List<Integer> added = IntStream.range(0, shape.sockets())
+                .mapToObj(node -> addedMib(perNode.get(node), node == 0 ? bootMib : 0))
+                .toList();
+        int growthMib = shape.maxMemoryMib() > 0
+                ? Math.max(0, shape.maxMemoryMib() - spec.memoryMib())
+                : Math.min(Math.max(MIN_HEADROOM_MIB, spec.memoryMib()), MAX_DEFAULT_HEADROOM_MIB);
+        int headroomMib = BitUtil.align(spec.memoryMib() - bootMib + growthMib, MachineLayout.REGION_UNIT_MIB);
+
+        MachineLayout layout =
+                new MachineLayout(cores * shape.sockets(), cpus(perSocket, cores), headroomMib, added, Map.of());
+        for (String device : devices(spec, added)) {
+            layout = layout.withDevice(device);
+        }
+        Map<String, Integer> folders = new HashMap<>();
+        for (FolderMount folder : spec.extras().folders()) {
+            layout = layout.withDevice(HostFolders.tag(folders.size()));
+            folders.put(folder.path(), folders.size());
+        }
+        return new Hardware(count, bootMib, layout, List.of(), folders);
+    }
+
+    /** Returns the indexes of the first vCPUs of each socket. */
+    static List<Integer> cpus(List<Integer> perSocket, int cores) {
+        return IntStream.range(0, perSocket.size() * cores)
+                .filter(cpu -> cpu % cores < perSocket.get(cpu / cores))
+                .boxed()
+                .toList();
+    }
+
+    /** Returns the memory that a NUMA node needs from its virtio-mem device. */
+    static int addedMib(int nodeMib, int bootMib) {
+        return BitUtil.align(Math.max(0, nodeMib - bootMib), MachineLayout.MEMORY_UNIT_MIB);
+    }
+
+    /** Returns the serial numbers of a VM's disks and volumes, in order. */
+    static List<String> serials(ResolvedSpec spec) {
+        return Stream.concat(
+                        IntStream.range(0, spec.disks().size()).mapToObj(Shape::disk),
+                        spec.extras().volumes().stream().map(VolumeMount::serial))
+                .toList();
+    }
+
+    private static List<String> devices(ResolvedSpec spec, List<Integer> addedMib) {
+        List<String> devices = new ArrayList<>(serials(spec));
+        devices.removeAll(spec.extras().shape().detached());
+        spec.attachedNetworks().forEach(index -> devices.add(Nic.name(index)));
+        if (spec.extras().devices().containsKey(DeviceKinds.BALLOON)) {
+            devices.add(DeviceKinds.BALLOON);
+        }
+        IntStream.range(0, addedMib.size())
+                .filter(node -> addedMib.get(node) > 0)
+                .forEach(node -> devices.add(MachineLayout.memoryDevice(node)));
+        return devices;
+    }
+}

@@ -1,0 +1,24 @@
+package dev.stardust.vm.kvm;
+
+import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.driver.Driver;
+import java.util.EnumSet;
+import java.util.Set;
+
+/** Stardust's own VMM, which runs inside the worker process. */
+public enum KvmDriver implements Driver {
+    INSTANCE;
+
+    /** A VM's share of a shared worker: threads, kernel tables and cached disk data. */
+    private static final int OVERHEAD_MIB = 3;
+
+    @Override
+    public Set<Capability> capabilities() {
+        return EnumSet.of(Capability.NETWORK_LIMITS, Capability.VSOCK, Capability.REUSE_MEMORY);
+    }
+
+    @Override
+    public int overheadMib(int guestMib) {
+        return OVERHEAD_MIB;
+    }
+}

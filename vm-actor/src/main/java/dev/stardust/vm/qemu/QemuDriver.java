@@ -1,0 +1,29 @@
+package dev.stardust.vm.qemu;
+
+import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.driver.Driver;
+import java.util.EnumSet;
+import java.util.Set;
+
+/** QEMU, with any accelerator. Internal: not part of the supported API. */
+public enum QemuDriver implements Driver {
+    INSTANCE;
+
+    /** A VM's share of its worker, and a QEMU process without its translation cache. */
+    private static final int OVERHEAD_MIB = 32;
+
+    @Override
+    public Set<Capability> capabilities() {
+        return EnumSet.of(
+                Capability.USER_NETWORK,
+                Capability.AGENT_PORT,
+                Capability.CHILD_PROCESS,
+                Capability.LARGE_STATE,
+                Capability.SYNC_ON_PAUSE);
+    }
+
+    @Override
+    public int overheadMib(int guestMib) {
+        return OVERHEAD_MIB + Accelerator.translationMib(guestMib);
+    }
+}
