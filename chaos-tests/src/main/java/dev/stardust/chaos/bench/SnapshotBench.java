@@ -120,6 +120,10 @@ final class SnapshotBench {
     }
 
     private JsonNode job(String path, Map<String, Object> body) {
+        return job(cluster, path, body);
+    }
+
+    static JsonNode job(LocalCluster cluster, String path, Map<String, Object> body) {
         ApiClient api = cluster.client(cluster.members().get(0));
         return Jobs.await(api, api.post(path, body), path, state -> {});
     }

@@ -47,6 +47,7 @@ final class StateCommand implements Callable<Integer> {
 
     enum Part {
         SAVES,
+        INCREMENTAL,
         STARTS,
         BOOTS,
         LARGE,
@@ -63,7 +64,8 @@ final class StateCommand implements Callable<Integer> {
             names = "--parts",
             paramLabel = "PART",
             split = ",",
-            description = "Run only these parts, separated by commas: saves, starts, boots, large, gc (default: all).")
+            description =
+                    "Run only these parts, separated by commas: saves, incremental, starts, boots, large, gc (default: all).")
     private List<Part> parts = List.of(Part.values());
 
     @Override
@@ -87,6 +89,9 @@ final class StateCommand implements Callable<Integer> {
             Consumer<String> type = command -> Version.today().run(node, cluster.tokenFile(), command.split(" "));
             if (parts.contains(Part.SAVES)) {
                 report.add(new SnapshotBench(cluster, type, teardown).measure(rounds));
+            }
+            if (parts.contains(Part.INCREMENTAL)) {
+                report.add(new IncrementalBench(cluster, type).measure(rounds));
             }
             if (parts.contains(Part.STARTS) || parts.contains(Part.BOOTS)) {
                 type.accept("image build busybox");

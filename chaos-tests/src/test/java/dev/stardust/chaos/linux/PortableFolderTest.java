@@ -114,8 +114,7 @@ class PortableFolderTest {
         assertEquals("meanwhile", pair.shell("shared", "cat /ro/mine; echo inside >/root/own"));
 
         String file = host.resolve("shared.smolmachine").toString();
-        pair.cli().run("pack", "shared", "-o", file).refused(6, "must be stopped before it is packed");
-        pair.cli().run("stop", "shared").ok();
+        pair.cli().run("pack", "shared", "-o", file, "--with-state").refused(6, "mounts a host directory");
         pair.cli().run("clone", "shared").refused(6, "mounts a host directory");
         pair.cli().run("pack", "shared", "-o", file).ok();
         pair.remove("shared");
@@ -137,5 +136,27 @@ class PortableFolderTest {
         pair.run("--rm", "-v", file + ":/data", "busybox", "true").refused(125, "is not a directory");
         pair.run("--rm", "--host", pair.second().name(), "-v", host + ":/data", "busybox", "true")
                 .refused(125, "is on this machine");
+    }
+
+    @Test
+    @Tag("soak")
+    void snapshotOmitsTheHostDirectoryAndItsRestoreBoots() throws Exception {
+        Cli cli = pair.cli();
+        pair.run("-d", "--name", "bound", "-v", host + ":/data", "busybox", "sleep", "1000")
+                .ok();
+        pair.shell("bound", "echo early | tee /root/file /data/file /run/file");
+        assertTrue(cli.run("snapshot", "create", "bound").ok().err().contains("A restore boots the VM"));
+        cli.run("snapshot", "create", "bound", "--type", "memory").refused(6, "mounts a host directory");
+        pair.shell("bound", "echo late | tee /root/file /data/file");
+
+        String output = cli.run("snapshot", "restore", "bound", "bound-1").ok().out();
+
+        assertTrue(output.contains("It boots from the saved disks"), output);
+        assertEquals("early\nlate\n", pair.shell("bound", "cat /root/file /data/file; [ ! -e /run/file ]"));
+        pair.remove("bound");
+        cli.run("clone", "bound-2", "--name", "unbound").ok();
+        assertEquals("late\n", pair.shell("unbound", "cat /root/file; ls /data"));
+        pair.remove("unbound");
+        cli.run("snapshot", "rm", "bound-1", "bound-2").ok();
     }
 }

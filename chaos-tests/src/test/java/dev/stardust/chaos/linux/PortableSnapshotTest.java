@@ -84,6 +84,7 @@ class PortableSnapshotTest {
                 pair.shell("shop", "cat /root/state /run/memory"),
                 "the safety snapshot must hold the state before the restore");
 
+        assertTrue(copiedBytes("shop-3") < copiedBytes("shop-1") / 2, "only the changes since the restore");
         String tree = pair.cli().run("snapshot", "ls").ok().out();
         assertTrue(tree.contains("\n|- shop-2 ") && tree.contains("\n`- shop-3 "), tree);
 
@@ -270,7 +271,7 @@ class PortableSnapshotTest {
         pair.cli()
                 .run("snapshot", "create", "timed", "--name", "mine", "--type", "disk", "--quiesce", "--level", "9")
                 .ok();
-        Files.writeString(file, vm.formatted(", snapshots: {every: 1s, keepLast: 1, include: disks}"));
+        Files.writeString(file, vm.formatted(", snapshots: {every: 1s, keepLast: 1, includeCpuState: false}"));
         pair.cli().run("deploy", file.toString()).ok();
 
         pair.shell("timed", "cd /root; echo ONE >changed; rm gone; mkdir new; test -e /run/memory");
@@ -313,7 +314,17 @@ class PortableSnapshotTest {
         Cli cli = pair.cli();
         runCounting("mind");
         pair.shell("mind", "echo early >/run/memory; mount -o remount,ro /");
-        cli.run("snapshot", "create", "mind", "--type", "memory").ok();
+        cli.run("snapshot", "create", "mind", "--type", "device", "--name", "devices", "--with-memory", "mind-1")
+                .ok();
+        // Garbage collection fails if it follows the ids of the disks, which were not stored.
+        cli.run("prune").ok();
+        pair.shell("mind", "echo late >/run/memory");
+        assertEquals(
+                "mind was restored to devices\nIts memory comes from snapshot mind-1.\n",
+                cli.run("snapshot", "restore", "--forget", "mind", "devices")
+                        .ok()
+                        .out());
+        assertEquals("early\n", pair.shell("mind", "cat /run/memory"));
         pair.shell("mind", "echo late >/run/memory");
 
         assertEquals(
@@ -418,6 +429,88 @@ class PortableSnapshotTest {
         assertEquals(
                 id,
                 pair.nodes().client(pair.first()).get("/vms/heir").path("id").asText("none"));
+    }
+
+    @Test
+    @Tag("soak")
+    void partialSnapshotsStoreNoDiskData() throws Exception {
+        runCounting("lean");
+        pair.cli().run("snapshot", "create", "lean").ok();
+        pair.shell("lean", "dd if=/dev/urandom of=/root/file bs=1M count=16 iflag=fullblock oflag=direct; sync");
+        pair.cli().run("snapshot", "create", "lean", "--type", "memory").ok();
+        pair.cli().run("snapshot", "create", "lean", "--type", "device").ok();
+        pair.cli()
+                .run("snapshot", "create", "lean", "--include-cpu-state", "false")
+                .ok();
+        pair.cli()
+                .run("snapshot", "create", "lean", "--include-devices", "false")
+                .ok();
+
+        for (String partial : List.of("lean-2", "lean-3")) {
+            assertTrue(snapshot(partial).path("ownBytes").asLong() < 12 << 20, partial);
+        }
+        JsonNode disks = snapshot("lean-4");
+        assertTrue(disks.path("ownBytes").asLong() >= 16 << 20 && !disks.has("state"), disks.toString());
+        assertEquals(
+                snapshot("lean-3").path("devices").findValuesAsText("name"),
+                disks.path("devices").findValuesAsText("name"));
+        assertTrue(snapshot("lean-5").path("devices").isEmpty());
+    }
+
+    @Test
+    @Tag("soak")
+    void incrementalSnapshotsOutlastTheirParentsAndANodeRestart() throws Exception {
+        Cli cli = pair.cli();
+        pair.run(
+                        "-d",
+                        "--memory",
+                        "192MiB",
+                        "--name",
+                        "step",
+                        "--host",
+                        pair.first().name(),
+                        "--balloon",
+                        "--tmpfs",
+                        "/m:size=64m",
+                        "busybox",
+                        "sleep",
+                        "1000")
+                .ok();
+        String write = "dd if=/dev/urandom of=/m/$$ bs=1M count=2 2>/dev/null; md5sum /m/*";
+        pair.shell("step", write + "; yes | head -c 30000000 >/m/freed");
+        cli.run("snapshot", "create", "step").ok();
+        pair.shell("step", write);
+        LocalCluster.killNode(pair.first());
+        pair.nodes().start(pair.first());
+        pair.nodes().awaitState(pair.first(), "member", PortableNodes.LIMIT_MS);
+        pair.awaitReady("step");
+        cli.run("snapshot", "create", "step").ok();
+        pair.shell("step", "rm /m/freed");
+        cli.run("balloon", "step", "64MiB").ok();
+        String third = pair.shell("step", write);
+        cli.run("snapshot", "create", "step").ok();
+        System.out.println(
+                "COPIED " + copiedBytes("step-1") + " " + copiedBytes("step-2") + " " + copiedBytes("step-3"));
+        pair.shell("step", write);
+        cli.run("snapshot", "create", "step", "--name", "deleted").ok();
+        cli.run("snapshot", "rm", "deleted").ok();
+        String fourth = pair.shell("step", write);
+        cli.run("snapshot", "create", "step").ok();
+        cli.run("snapshot", "rm", "step-1", "step-2").ok();
+        cli.run("prune").ok();
+
+        cli.run("snapshot", "restore", "--forget", "step", "step-3").ok();
+        assertEquals(third, pair.shell("step", "md5sum /m/*"));
+        cli.run("snapshot", "restore", "--forget", "step", "step-4").ok();
+        assertEquals(fourth, pair.shell("step", "md5sum /m/*"));
+    }
+
+    private static JsonNode snapshot(String name) {
+        return pair.nodes().client(pair.first()).get("/snapshots/" + name);
+    }
+
+    private static long copiedBytes(String name) {
+        return snapshot(name).path("copiedBytes").asLong();
     }
 
     private static void assertRefused(int code, String words, String... command) throws Exception {

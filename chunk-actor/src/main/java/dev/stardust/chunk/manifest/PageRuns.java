@@ -21,8 +21,11 @@ public final class PageRuns {
     /** Bytes of a page. */
     public static final int PAGE_BYTES = 4096;
 
+    /** The pages between two boundaries that no chunk crosses. Internal: not part of the supported API. */
+    public static final int WINDOW_PAGES = 16;
+
     private static final int MOST_THREADS = 4;
-    private static final int WINDOW_BYTES = 16 * PAGE_BYTES;
+    private static final int WINDOW_BYTES = WINDOW_PAGES * PAGE_BYTES;
 
     private PageRuns() {}
 

@@ -143,7 +143,8 @@ public final class ChunkNode implements AutoCloseable {
         blocking.shutdown();
     }
 
-    String host() {
+    /** Returns this host's id. Internal: not part of the supported API. */
+    public String host() {
         return host;
     }
 

@@ -78,6 +78,12 @@ abstract class PackAction implements Callable<Integer> {
                     .println("stardust: the bundle omits the content of the persistent memory of " + of
                             + ": add --encrypt to include it");
         }
+        if (vm.wants() != null && !vm.wants().folders().isEmpty()) {
+            CliContext.current()
+                    .err()
+                    .println("stardust: the bundle has neither the files in the host directories of " + of
+                            + " nor its memory, so the VM boots when the bundle is run");
+        }
         try (ByteProgress bar = ByteProgress.of("packing " + of)) {
             BundleWriter.write(
                     target, vm, ids -> client.ask(Bundles.CHUNKS, ids).chunks(), options, bar::to);

@@ -72,8 +72,8 @@ final class SnapshotCommand {
         @Option(
                 names = "--type",
                 paramLabel = "TYPE",
-                description = "Choose the type: incremental is a child of the previous snapshot, full starts a new"
-                        + " snapshot tree, and disk, memory or device saves only that part (default: incremental).")
+                description =
+                        "Choose the type: incremental copies the memory that changed since the previous snapshot, full copies all memory and starts a new snapshot tree, and disk, memory or device saves only that part (default: incremental).")
         private String type;
 
         @Option(
@@ -83,6 +83,29 @@ final class SnapshotCommand {
                         + " --zstd-level of the VM's node).")
         private Integer level;
 
+        @Option(
+                names = "--with-memory",
+                paramLabel = "NAME",
+                description =
+                        "With --type device, also take the memory snapshot NAME at the same point in time, so that the device snapshot can be resumed.")
+        private String withMemory;
+
+        @Option(
+                names = "--include-devices",
+                arity = "1",
+                paramLabel = "true|false",
+                description =
+                        "Include the devices. Without them, the memory is omitted too (default: true, except with --type disk).")
+        private Boolean includeDevices;
+
+        @Option(
+                names = "--include-cpu-state",
+                arity = "1",
+                paramLabel = "true|false",
+                description =
+                        "Include the vCPU state. Without it, the memory is omitted too (default: true if the memory and the devices are included).")
+        private Boolean includeCpuState;
+
         @Spec
         private CommandSpec spec;
 
@@ -91,7 +114,8 @@ final class SnapshotCommand {
             Snapshot made = Jobs.run(
                     client,
                     Snapshots.CREATE,
-                    new Snapshots.Create(name, message, quiesce, type, level),
+                    new Snapshots.Create(
+                            name, message, quiesce, type, level, withMemory, includeDevices, includeCpuState),
                     vm,
                     state -> {},
                     vm);
@@ -99,6 +123,12 @@ final class SnapshotCommand {
                 PrintWriter err = spec.commandLine().getErr();
                 err.println("warning: " + made.name() + " may lack recent writes, because the guest of " + vm
                         + " did not flush its file systems. Leave out --type to save them with the memory.");
+                err.flush();
+            }
+            if (made.notes().contains(Snapshots.HOST_DIRECTORY)) {
+                PrintWriter err = spec.commandLine().getErr();
+                err.println("note: " + vm + " mounts a host directory, so " + made.name()
+                        + " has neither its memory nor the directory's files. A restore boots the VM.");
                 err.flush();
             }
             return made;
@@ -142,7 +172,10 @@ final class SnapshotCommand {
 
         private static String memory(Snapshot snapshot) {
             if (snapshot.memoryMib() == 0) {
-                return snapshot.part() == null ? "disks only" : "devices only";
+                if (snapshot.part() != null) {
+                    return "devices only";
+                }
+                return snapshot.persistentMemory() == null ? "disks only" : "disks and persistent memory";
             }
             return snapshot.memoryMib() + (snapshot.part() == null ? " MiB" : " MiB only");
         }
@@ -234,6 +267,9 @@ final class SnapshotCommand {
                     ? " was restored to " + done.snapshot()
                     : " boots from its disks, not from " + done.snapshot() + ": " + done.booted();
             out.println(done.vm() + now + kept(done));
+            if (done.note() != null) {
+                out.println(done.note());
+            }
             if (done.earlierVm() != null) {
                 out.println("Snapshot " + done.snapshot() + " belongs to an earlier VM named " + done.vm() + "."
                         + (done.booted() == null ? " The present VM now has the disks and settings of that VM." : ""));

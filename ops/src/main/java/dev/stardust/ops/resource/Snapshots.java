@@ -73,6 +73,9 @@ public final class Snapshots {
     /** The note of a snapshot whose VM is not in the cluster, although another VM of that name may be. */
     public static final String EARLIER_VM = "earlier VM";
 
+    /** The note of a snapshot that has no memory, because its VM mounts a host directory. */
+    public static final String HOST_DIRECTORY = "host directory";
+
     private Snapshots() {}
 
     /**
@@ -86,7 +89,9 @@ public final class Snapshots {
      * @param pausedUs how long the guest was paused for the snapshot
      * @param part {@code memory} or {@code device} if it holds only that part; else missing
      * @param vmId the id of its VM; missing if that VM has none
-     * @param notes any of protected, failover, automatic, unflushed and earlier VM
+     * @param notes any of protected, failover, automatic, unflushed, host directory and earlier VM
+     * @param copiedBytes the bytes of memory that were copied and hashed, or missing
+     * @param persistentMemory true if the snapshot includes regions of persistent memory; else missing
      */
     public record Snapshot(
             String name,
@@ -99,9 +104,27 @@ public final class Snapshots {
             long pausedUs,
             String part,
             String vmId,
-            List<String> notes) {
+            List<String> notes,
+            Long copiedBytes,
+            Boolean persistentMemory) {
         public Snapshot {
             notes = notes == null ? List.of() : List.copyOf(notes);
+        }
+
+        /** A snapshot without persistent memory or the amount of copied memory. */
+        public Snapshot(
+                String name,
+                String vm,
+                String made,
+                String message,
+                String parent,
+                int memoryMib,
+                long ownBytes,
+                long pausedUs,
+                String part,
+                String vmId,
+                List<String> notes) {
+            this(name, vm, made, message, parent, memoryMib, ownBytes, pausedUs, part, vmId, notes, null, null);
         }
 
         /** A snapshot without notes. */
@@ -136,7 +159,7 @@ public final class Snapshots {
      * A snapshot with the configuration of its VM.
      *
      * @param state the id of the saved CPU and device state, or missing
-     * @param devices the device reports, for the snapshot types memory and device
+     * @param devices the device reports, for the snapshot types memory and device, and for disks with includeDevices
      */
     public record Inspected(@JsonUnwrapped Snapshot snapshot, Vms.Made of, String state, JsonNode devices) {
         /** Creates the details without CPU and device state. */
@@ -153,8 +176,24 @@ public final class Snapshots {
      * @param type incremental (the default); full, which has no parent; or disk, memory or device for only that
      *     part
      * @param level the zstd level for new chunks; missing for the host's setting
+     * @param withMemory for the type device, the name of a memory snapshot to take at the same point in time
+     * @param includeDevices whether to include the devices; missing for the type's default
+     * @param includeCpuState whether to include the vCPUs; missing for the type's default
      */
-    public record Create(String name, String message, boolean quiesce, String type, Integer level) {}
+    public record Create(
+            String name,
+            String message,
+            boolean quiesce,
+            String type,
+            Integer level,
+            String withMemory,
+            Boolean includeDevices,
+            Boolean includeCpuState) {
+        /** A request for the default content of the type. */
+        public Create(String name, String message, boolean quiesce, String type, Integer level) {
+            this(name, message, quiesce, type, level, null, null, null);
+        }
+    }
 
     /**
      * A request to restore a VM to a snapshot.
@@ -177,8 +216,14 @@ public final class Snapshots {
      * @param kept the snapshot that holds the VM's previous state, or missing
      * @param booted why the VM was rebooted from its current disks instead of restored, or missing
      * @param earlierVm true if the snapshot belongs to an earlier VM of the same name; else missing
+     * @param note a remark on how the VM was restored, or missing
      */
-    public record Restored(String vm, String snapshot, String kept, String booted, Boolean earlierVm) {
+    public record Restored(String vm, String snapshot, String kept, String booted, Boolean earlierVm, String note) {
+        /** A result without a remark. */
+        public Restored(String vm, String snapshot, String kept, String booted, Boolean earlierVm) {
+            this(vm, snapshot, kept, booted, earlierVm, null);
+        }
+
         /** A VM that was restored from a snapshot of its own. */
         public Restored(String vm, String snapshot, String kept, String booted) {
             this(vm, snapshot, kept, booted, null);

@@ -121,7 +121,11 @@ final class BundleRoutes {
     }
 
     private CompletionStage<Contents> packNow(Bundles.Pack request, Picture picture, ResolvedSpec now) {
-        boolean disksAlone = Boolean.FALSE.equals(request.memory());
+        if (Boolean.TRUE.equals(request.memory())) {
+            now.requireNoFolders();
+        }
+        boolean disksAlone = Boolean.FALSE.equals(request.memory())
+                || !now.extras().folders().isEmpty();
         PackedVm.of(now, "", disksAlone); // Rejects a VM that cannot be packed, before its state is saved.
         new BundleRegions(request).requirePackable(picture, now);
         String made = Instant.now().truncatedTo(ChronoUnit.MILLIS).toString();

@@ -18,6 +18,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.SnapshotEntry.Part;
 import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.spec.StoredSave;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -80,7 +81,9 @@ final class SnapshotRoutes {
                     describe(picture, name, snapshot),
                     VmRoutes.configuration(picture, withSavedDisks(snapshot.spec()), null),
                     snapshot.spec().state(),
-                    snapshot.part() == null ? null : snapshot.part().devices());
+                    snapshot.part() == null
+                            ? snapshot.devices()
+                            : snapshot.part().devices());
         });
     }
 
@@ -93,6 +96,7 @@ final class SnapshotRoutes {
     }
 
     private static Snapshot describe(Picture picture, String name, SnapshotEntry entry) {
+        StoredSave regions = entry.spec().extras().regions();
         return new Snapshot(
                 name,
                 entry.spec().name(),
@@ -104,7 +108,9 @@ final class SnapshotRoutes {
                 entry.pausedUs(),
                 entry.part() == null ? null : entry.part().type(),
                 entry.spec().id(),
-                notes(picture, name, entry));
+                notes(picture, name, entry),
+                entry.copiedBytes(),
+                regions != null && regions.exists() ? true : null);
     }
 
     private static List<String> notes(Picture picture, String name, SnapshotEntry entry) {
@@ -123,6 +129,9 @@ final class SnapshotRoutes {
         }
         if (entry.has(SnapshotEntry.UNFLUSHED)) {
             notes.add(Snapshots.UNFLUSHED);
+        }
+        if (!entry.spec().extras().folders().isEmpty()) {
+            notes.add(Snapshots.HOST_DIRECTORY);
         }
         return notes;
     }
@@ -157,21 +166,47 @@ final class SnapshotRoutes {
                             + ": it writes to the disks, which this type needs unchanged. Run 'sync' in the guest first"
                             + " instead");
         }
+        if (request.withMemory() != null) {
+            Names.require("a snapshot", request.withMemory());
+            if (!type.equals(Part.DEVICE) || request.withMemory().equals(request.name())) {
+                throw new ClusterException(
+                        ErrorCode.USAGE,
+                        "--with-memory names a second snapshot: use it with --type device, and with a name other than --name");
+            }
+        }
+        Keeping how = options(request, type, partial);
+        CompletionStage<Part> part = partial
+                ? vms.devices(vm).thenApply(told -> new Part(type, Api.JSON.valueToTree(told)))
+                : CompletableFuture.completedStage(null);
+        return part.thenApply(alone ->
+                        new SnapshotDesk.Label(request.name(), request.message(), type.equals("full"), false, alone))
+                .thenCompose(label -> request.withMemory() == null
+                        ? node.get().snapshots().create(vm, how, label)
+                        : node.get().snapshots().createWithMemory(vm, how.level(), label, request.withMemory()))
+                .thenCompose(made -> node.get()
+                        .catalog()
+                        .shown()
+                        .thenApply(picture -> describe(picture, made.getKey(), made.getValue())));
+    }
+
+    private static Keeping options(Create request, String type, boolean partial) {
         boolean devices = type.equals(Part.DEVICE);
         Keeping how = new Keeping(
                 request.quiesce(),
                 devices || type.equals("disk"),
                 Objects.requireNonNullElse(request.level(), 0),
                 devices ? true : null);
-        CompletionStage<Part> part = partial
-                ? vms.devices(vm).thenApply(told -> new Part(type, Api.JSON.valueToTree(told)))
-                : CompletableFuture.completedStage(null);
-        return part.thenApply(alone ->
-                        new SnapshotDesk.Label(request.name(), request.message(), type.equals("full"), false, alone))
-                .thenCompose(label -> node.get().snapshots().create(vm, how, label))
-                .thenCompose(made -> node.get()
-                        .catalog()
-                        .shown()
-                        .thenApply(picture -> describe(picture, made.getKey(), made.getValue())));
+        if (partial
+                && (Boolean.FALSE.equals(request.includeDevices())
+                        || Boolean.FALSE.equals(request.includeCpuState()))) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "a snapshot of type " + type + " always includes the devices and the CPU state: omit --type");
+        }
+        try {
+            return partial ? how : how.including(request.includeDevices(), request.includeCpuState());
+        } catch (IllegalArgumentException e) {
+            throw new ClusterException(ErrorCode.USAGE, e.getMessage());
+        }
     }
 }

@@ -11,6 +11,7 @@ import dev.stardust.ops.resource.Snapshots.Restored;
 import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.scheduler.actor.DeploymentPlan;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
@@ -46,7 +47,8 @@ final class VmRestorer {
     CompletionStage<Restored> restore(String vm, Restore request, Job job) {
         Member member = node.get();
         return member.catalog().current().thenCompose(picture -> {
-            SnapshotEntry snapshot = SnapshotDesk.find(picture, request.snapshot());
+            String source = withMemory(picture, request.snapshot());
+            SnapshotEntry snapshot = SnapshotDesk.find(picture, source);
             picture.placed(vm);
             if (!snapshot.spec().name().equals(vm)) {
                 throw new ClusterException(
@@ -58,14 +60,53 @@ final class VmRestorer {
             }
             String name = request.snapshot();
             Boolean earlierVm = snapshot.hasOwner(picture) ? null : true;
-            UnaryOperator<VmEntry> restored = entry -> entry.back(snapshot.back(name), name);
+            UnaryOperator<VmEntry> restored = entry -> entry.back(restoredSpec(snapshot, source, entry), source);
             // Whether a snapshot without disks is restored or the VM only reboots is decided later.
             return saveCurrentState(vm, name, request.forget(), snapshot.part() == null ? restored : null)
                     .thenCompose(kept -> whyNotResumable(picture, snapshot).thenCompose(why -> {
                         CompletionStage<?> started = why.isPresent() ? reboot.apply(vm) : recreate(vm, restored, job);
-                        return started.thenApply(done -> new Restored(vm, name, kept, why.orElse(null), earlierVm));
+                        return started.thenApply(done -> new Restored(
+                                vm,
+                                name,
+                                kept,
+                                why.orElse(null),
+                                earlierVm,
+                                why.isPresent() ? null : note(snapshot, name, source)));
                     }));
         });
+    }
+
+    /** Returns the memory snapshot that was taken with a device snapshot and has the same state, or else the argument. */
+    private static String withMemory(Picture picture, String name) {
+        SnapshotEntry snapshot = SnapshotDesk.find(picture, name);
+        if (snapshot.part() == null || snapshot.ran()) {
+            return name;
+        }
+        return picture.all(Kind.SNAPSHOTS).entrySet().stream()
+                .filter(other -> other.getValue().ran() && other.getValue().isSimultaneous(snapshot))
+                .map(Map.Entry::getKey)
+                .findFirst()
+                .orElse(name);
+    }
+
+    /** The VM keeps its current host directories, because it may have moved to another host since the snapshot. */
+    private static ResolvedSpec restoredSpec(SnapshotEntry snapshot, String name, VmEntry vm) {
+        ResolvedSpec spec = snapshot.back(name);
+        return snapshot.spec().extras().folders().isEmpty()
+                ? spec
+                : spec.withFolders(vm.spec().extras().folders());
+    }
+
+    private static String note(SnapshotEntry snapshot, String requested, String source) {
+        if (!requested.equals(source)) {
+            return "Its memory comes from snapshot " + source + ".";
+        }
+        if (snapshot.ran()) {
+            return null;
+        }
+        return snapshot.spec().extras().folders().isEmpty()
+                ? "It boots from the saved disks, because the snapshot has no memory."
+                : "It boots from the saved disks, because memory cannot be saved with a host directory. The files in host directories were not rolled back.";
     }
 
     /** Returns why the VM cannot resume from a snapshot that has no disks, or empty if it can. */
@@ -75,7 +116,8 @@ final class VmRestorer {
         }
         if (!snapshot.ran()) {
             return CompletableFuture.completedStage(
-                    Optional.of("the snapshot has device state but no memory, so it cannot be resumed"));
+                    Optional.of(
+                            "the snapshot has device state but no memory, so it cannot be resumed. Take device snapshots with --with-memory"));
         }
         return node.get()
                 .snapshots()

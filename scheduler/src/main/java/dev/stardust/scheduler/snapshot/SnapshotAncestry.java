@@ -3,10 +3,12 @@ package dev.stardust.scheduler.snapshot;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 
 /**
  * Maintains {@link VmEntry#at}, which must name only a snapshot that the VM's current state descends from. That
@@ -40,6 +42,16 @@ final class SnapshotAncestry {
                         .anyMatch(mount ->
                                 mount.name().equals(volume) && !mount.readOnly() && mount.replicated() == null))
                 .toList();
+    }
+
+    /** Returns the memory of the latest snapshot in the VM's ancestry that has any, or an empty string. */
+    static String latestMemory(Picture picture, String vm) {
+        Optional<SnapshotEntry> snapshot =
+                picture.find(Kind.VMS, vm).map(VmEntry::at).flatMap(name -> picture.find(Kind.SNAPSHOTS, name));
+        while (snapshot.isPresent() && !snapshot.get().ran()) {
+            snapshot = snapshot.map(SnapshotEntry::parent).flatMap(name -> picture.find(Kind.SNAPSHOTS, name));
+        }
+        return snapshot.map(entry -> entry.spec().memory()).orElse("");
     }
 
     /** Returns the transaction that clears the VMs' snapshot references. */

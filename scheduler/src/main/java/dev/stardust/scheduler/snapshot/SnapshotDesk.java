@@ -1,15 +1,20 @@
 package dev.stardust.scheduler.snapshot;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.vm.actor.BaseSaver;
+import dev.stardust.vm.actor.DeviceReports;
 import dev.stardust.vm.actor.GcRequest;
+import dev.stardust.vm.actor.GuestRequest;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.DeploymentStatus;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -104,23 +109,123 @@ public final class SnapshotDesk {
             if (label.name() != null) {
                 requireNew(picture, label.name());
             }
-            if (!needsFlush(picture, vm, how)) {
-                return keep(picture, vm, how).thenCompose(saved -> recordSnapshot(picture, vm, label, saved, false));
-            }
-            // The disks of a guest that hangs are still worth saving.
-            return keep(picture, vm, new Keeping(true, true, how.level()))
-                    .handle((flushed, failure) -> failure == null
-                            ? recordSnapshot(picture, vm, label, flushed, false)
-                            : keep(picture, vm, how)
-                                    .thenCompose(saved -> recordSnapshot(picture, vm, label, saved, true)))
-                    .thenCompose(entered -> entered);
+            Keeping options = hostOptions(picture, vm, how, label);
+            return deviceReports(picture, vm, how).thenCompose(devices -> take(picture, vm, options, label, devices));
         }));
+    }
+
+    private CompletionStage<Map.Entry<String, SnapshotEntry>> take(
+            Picture picture, String vm, Keeping how, Label label, JsonNode devices) {
+        if (!needsFlush(picture, vm, how)) {
+            return keep(picture, vm, how)
+                    .thenCompose(saved -> recordSnapshot(picture, vm, label, saved, devices, false));
+        }
+        // The disks of a guest that hangs are still worth saving.
+        return keep(picture, vm, new Keeping(true, true, how.level()))
+                .handle((flushed, failure) -> failure == null
+                        ? recordSnapshot(picture, vm, label, flushed, devices, false)
+                        : keep(picture, vm, how)
+                                .thenCompose(saved -> recordSnapshot(picture, vm, label, saved, devices, true)))
+                .thenCompose(entered -> entered);
+    }
+
+    /**
+     * Completes the user's options. The parent's chunks outlast a concurrent removal of the parent, because the caller
+     * holds back garbage collection.
+     */
+    private static Keeping hostOptions(Picture picture, String vm, Keeping how, Label label) {
+        boolean folders = picture.find(Kind.VMS, vm)
+                .filter(entry -> !entry.spec().extras().folders().isEmpty())
+                .isPresent();
+        if (folders && label.part() == null) {
+            // The state of virtiofsd cannot be saved. An older node would give the host directories to clones.
+            picture.requireLevel(HostEntry.HOTPLUG_LEVEL);
+            return new Keeping(how.quiesce(), true, how.level());
+        }
+        if (!picture.allHaveLevel(HostEntry.HOTPLUG_LEVEL)) {
+            return new Keeping(how.quiesce(), how.disksAlone(), how.level(), how.devices());
+        }
+        String parent = label.first() ? "" : SnapshotAncestry.latestMemory(picture, vm);
+        return new Keeping(
+                how.quiesce(),
+                how.disksAlone(),
+                how.level(),
+                how.devices(),
+                null,
+                label.part() == null ? null : true,
+                how.disksAlone() ? null : parent);
+    }
+
+    /** Returns null unless the reports are wanted and the VM is running. */
+    private CompletionStage<JsonNode> deviceReports(Picture picture, String vm, Keeping how) {
+        if (how.reports() == null) {
+            return CompletableFuture.completedStage(null);
+        }
+        return this.<DeviceReports>ask(
+                        picture,
+                        picture.requireAlive(vm),
+                        "reading the device state of " + vm,
+                        replyTo -> new GuestRequest.LookAtDevices(vm, replyTo))
+                .thenApply(reports -> reports.error().isEmpty() ? Json.tree(reports.devices()) : null);
+    }
+
+    /**
+     * Takes a memory snapshot and a device snapshot during one pause, and returns the device snapshot. Internal: not
+     * part of the supported API.
+     *
+     * @param label the label of the device snapshot
+     * @param memoryName the name of the memory snapshot
+     */
+    public CompletionStage<Map.Entry<String, SnapshotEntry>> createWithMemory(
+            String vm, int level, Label label, String memoryName) {
+        SnapshotEntry.Part part =
+                new SnapshotEntry.Part(SnapshotEntry.Part.MEMORY, label.part().devices());
+        return catalog.holding(() -> catalog.current()
+                .thenCompose(picture -> {
+                    if (label.name() != null) {
+                        requireNew(picture, label.name());
+                    }
+                    return create(
+                            vm,
+                            new Keeping(false, false, level),
+                            new Label(memoryName, label.message(), false, false, part));
+                })
+                .thenCompose(memory -> register(
+                        "recording a device snapshot of VM " + vm,
+                        picture -> addDevices(picture, label, memory.getKey()))));
+    }
+
+    private static Change<Map.Entry<String, SnapshotEntry>> addDevices(
+            Picture picture, Label label, String memoryName) {
+        SnapshotEntry memory = find(picture, memoryName);
+        ResolvedSpec vm = memory.spec();
+        String name = label.name() == null ? next(picture, vm.name()) : label.name();
+        requireNew(picture, name);
+        ResolvedSpec devices =
+                vm.saved(vm.disks(), vm.extras().volumes(), null, vm.state()).withRegions(null);
+        SnapshotEntry entry = new SnapshotEntry(
+                devices,
+                memory.made(),
+                label.message(),
+                memoryName,
+                0,
+                memory.pausedUs(),
+                null,
+                label.part(),
+                null,
+                memory.revision());
+        return new Change<>(
+                List.of(
+                        picture.unchanged(Kind.SNAPSHOTS, name),
+                        picture.unchanged(Kind.BASES, name),
+                        picture.unchanged(Kind.SNAPSHOTS, memoryName)),
+                List.of(Kind.SNAPSHOTS.put(name, entry)),
+                Map.entry(name, entry));
     }
 
     /** Without the memory, a snapshot would lack the writes that are still in the guest's page cache. */
     private static boolean needsFlush(Picture picture, String vm, Keeping how) {
-        return how.disksAlone()
-                && how.devices() == null
+        return !how.savesState()
                 && !how.quiesce()
                 && picture.find(Kind.VMS, vm)
                         .filter(entry -> entry.spec().linux() != null)
@@ -129,11 +234,13 @@ public final class SnapshotDesk {
 
     /** Asks the VM's host to save the VM's current state. The result is not yet recorded in the cluster state. */
     public CompletionStage<BaseSaver.Saved> keep(Picture picture, String vm, Keeping how) {
-        picture.find(Kind.VMS, vm).ifPresent(entry -> entry.spec().requireNoFolders());
+        if (how.savesState()) {
+            picture.find(Kind.VMS, vm).ifPresent(entry -> entry.spec().requireNoFolders());
+        }
         return keepToPack(picture, vm, how);
     }
 
-    /** Like {@link #keep}, but also accepts a stopped VM with host directories, which a bundle omits. */
+    /** Like {@link #keep}, but leaves the check for host directories to the host. */
     public CompletionStage<BaseSaver.Saved> keepToPack(Picture picture, String vm, Keeping how) {
         String host = picture.requireAlive(vm);
         return this.<BaseSaver.Saved>ask(
@@ -145,7 +252,8 @@ public final class SnapshotDesk {
                     // A host with an older node does not report the id.
                     ResolvedSpec spec = sized(picture, saved.spec())
                             .withId(picture.vms().get(vm).spec().id());
-                    return new BaseSaver.Saved(saved.entry(), spec, saved.storedBytes(), saved.pausedUs(), "");
+                    return new BaseSaver.Saved(
+                            saved.entry(), spec, saved.storedBytes(), saved.pausedUs(), "", saved.copiedBytes());
                 });
     }
 
@@ -232,7 +340,7 @@ public final class SnapshotDesk {
     }
 
     private CompletionStage<Map.Entry<String, SnapshotEntry>> recordSnapshot(
-            Picture asked, String vm, Label label, BaseSaver.Saved saved, boolean unflushed) {
+            Picture asked, String vm, Label label, BaseSaver.Saved saved, JsonNode devices, boolean unflushed) {
         if (label.part() != null && saved.spec().state() == null) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
@@ -257,7 +365,11 @@ public final class SnapshotDesk {
                             saved.storedBytes(),
                             saved.pausedUs(),
                             label.scheduled() ? true : null,
-                            label.part())
+                            label.part(),
+                            null,
+                            null,
+                            saved.copiedBytes(),
+                            devices)
                     .marked(SnapshotEntry.AUTOMATIC, label.automatic())
                     .marked(SnapshotEntry.UNFLUSHED, unflushed)
                     .ofRevision(

@@ -167,4 +167,23 @@ final class SnapshotRetentionTest {
             assertFalse(new SnapshotEntry(spec("present"), "", message, null, 0, 0).has(SnapshotEntry.AUTOMATIC));
         }
     }
+
+    @Test
+    void failoverSkipsPartialSnapshotsAndIncrementsSkipThoseWithoutMemory() {
+        Picture after = apply(List.of(
+                partial("memory", "newer", "web-3"),
+                partial("device", null, "memory"),
+                Kind.VMS.put("web", picture().vms().get("web").at("device"))));
+        assertEquals(Optional.of("web-3"), FailoverPlan.snapshotOf(after, "web"));
+        assertEquals("newer", SnapshotAncestry.latestMemory(after, "web"));
+        assertEquals(
+                Optional.empty(), FailoverPlan.snapshotOf(apply(List.of(partial("memory", "newer", null))), "web"));
+    }
+
+    private static Op partial(String type, String memory, String parent) {
+        ResolvedSpec saved = spec("present").saved(List.of(), List.of(), memory, "state");
+        return Kind.SNAPSHOTS.put(
+                type,
+                new SnapshotEntry(saved, NOW.toString(), null, parent, 0, 0, null, new SnapshotEntry.Part(type, null)));
+    }
 }

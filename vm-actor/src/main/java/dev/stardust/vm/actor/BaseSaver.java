@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.vm.catalog.BaseEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -22,9 +23,21 @@ public interface BaseSaver {
      * @param storedBytes bytes that were new to the chunk store
      * @param pausedUs how long the guest was paused, in microseconds
      * @param error the reason for a failure; empty on success
+     * @param copiedBytes the bytes of memory that were copied and hashed; null without memory and from an older node
      */
-    record Saved(BaseEntry entry, ResolvedSpec spec, long storedBytes, long pausedUs, String error)
+    record Saved(
+            BaseEntry entry,
+            ResolvedSpec spec,
+            long storedBytes,
+            long pausedUs,
+            String error,
+            @JsonInclude(JsonInclude.Include.NON_NULL) Long copiedBytes)
             implements ClusterMessage {
+        /** Creates a result without the amount of copied memory. */
+        public Saved(BaseEntry entry, ResolvedSpec spec, long storedBytes, long pausedUs, String error) {
+            this(entry, spec, storedBytes, pausedUs, error, null);
+        }
+
         static Saved failed(String error) {
             return new Saved(null, null, 0, 0, error);
         }

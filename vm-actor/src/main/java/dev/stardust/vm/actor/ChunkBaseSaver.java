@@ -70,7 +70,7 @@ public final class ChunkBaseSaver implements BaseSaver {
 
     @Override
     public CompletionStage<Saved> save(VmRecord vm, RemoteMachine machine, Moment moment, Keeping how) {
-        if (!HostSystem.IS_LINUX && (!how.disksAlone() || how.devices() != null)) {
+        if (!HostSystem.IS_LINUX && how.savesState()) {
             return CompletableFuture.completedStage(Saved.failed(HostSystem.needsLinux("saving a VM's memory")
                     + ". Save only its disks with 'snapshot create --type disk' or 'pack --disk-only',"
                     + " or stop the VM first"));
@@ -87,7 +87,8 @@ public final class ChunkBaseSaver implements BaseSaver {
     }
 
     private static Saved saved(BaseEntry entry, Snapshot snapshot) {
-        return new Saved(entry, snapshot.spec(), snapshot.storedBytes(), snapshot.pausedUs(), "");
+        return new Saved(
+                entry, snapshot.spec(), snapshot.storedBytes(), snapshot.pausedUs(), "", snapshot.copiedBytes());
     }
 
     @Override

@@ -2,8 +2,10 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.guest.GuestAgents;
 import dev.stardust.vm.worker.RemoteMachine;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
@@ -36,7 +38,8 @@ final class SnapshotRequestHandler {
         }
         try {
             if (machine.isPresent()) {
-                vm.record().spec().requireSavable();
+                ResolvedSpec spec = vm.record().spec();
+                (m.how().savesState() ? spec : spec.withFolders(List.of())).requireSavable();
             }
 
         } catch (ClusterException e) {

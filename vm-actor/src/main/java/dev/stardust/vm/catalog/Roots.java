@@ -101,7 +101,7 @@ public final class Roots {
         } else if (value instanceof RolloutEntry.Step step) {
             add(step.other(), Kind.VMS, who);
         } else if (value instanceof SnapshotEntry snapshot) {
-            add(snapshot.spec(), who);
+            add(snapshot.stored(), who);
         } else if (value instanceof BaseEntry base) {
             add(base.disks(), base.linux(), who);
             add(base.boot(), who);

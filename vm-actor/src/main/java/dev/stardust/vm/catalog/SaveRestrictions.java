@@ -28,8 +28,8 @@ final class SaveRestrictions {
                     ErrorCode.REFUSED,
                     "VM " + vm.name() + " mounts a host directory ("
                             + vm.extras().folders().get(0).folder()
-                            + "), so it cannot be moved or saved as a base or snapshot, and it must be stopped before it"
-                            + " is packed");
+                            + "), so it cannot be moved or cloned, and its memory cannot be saved. 'stardust snapshot"
+                            + " create " + vm.name() + "' and 'stardust pack " + vm.name() + "' save its disks");
         }
     }
 

@@ -32,6 +32,8 @@ import java.util.stream.Stream;
  * @param part set for a partial snapshot, whose disk ids only serve to detect later disk changes; otherwise null
  * @param marks any of {@link #PROTECTED}, {@link #AUTOMATIC} and {@link #UNFLUSHED}; null for none
  * @param revision the revision of its deployment that the VM ran, or null
+ * @param copiedBytes the bytes of memory that were copied and hashed, or null
+ * @param devices the reports of the devices, if a snapshot of the disks includes them; otherwise null
  */
 public record SnapshotEntry(
         ResolvedSpec spec,
@@ -43,7 +45,9 @@ public record SnapshotEntry(
         Boolean scheduled,
         Part part,
         Set<String> marks,
-        Integer revision) {
+        Integer revision,
+        Long copiedBytes,
+        JsonNode devices) {
     /** Marks a snapshot that cannot be removed. */
     public static final String PROTECTED = "protected";
 
@@ -55,6 +59,22 @@ public record SnapshotEntry(
 
     public SnapshotEntry {
         marks = marks == null || marks.isEmpty() ? null : Collections.unmodifiableSet(new TreeSet<>(marks));
+        devices = devices == null || devices.isNull() ? null : devices;
+    }
+
+    /** A snapshot without device reports or the amount of copied memory. */
+    public SnapshotEntry(
+            ResolvedSpec spec,
+            String made,
+            String message,
+            String parent,
+            long ownBytes,
+            long pausedUs,
+            Boolean scheduled,
+            Part part,
+            Set<String> marks,
+            Integer revision) {
+        this(spec, made, message, parent, ownBytes, pausedUs, scheduled, part, marks, revision, null, null);
     }
 
     /** A snapshot without marks. */
@@ -105,12 +125,14 @@ public record SnapshotEntry(
 
     /** Returns a copy with another parent. */
     public SnapshotEntry after(String other) {
-        return new SnapshotEntry(spec, made, message, other, ownBytes, pausedUs, scheduled, part, marks, revision);
+        return new SnapshotEntry(
+                spec, made, message, other, ownBytes, pausedUs, scheduled, part, marks, revision, copiedBytes, devices);
     }
 
     /** Returns this snapshot as one of a VM that ran revision {@code number}, which may be null. */
     public SnapshotEntry ofRevision(Integer number) {
-        return new SnapshotEntry(spec, made, message, parent, ownBytes, pausedUs, scheduled, part, marks, number);
+        return new SnapshotEntry(
+                spec, made, message, parent, ownBytes, pausedUs, scheduled, part, marks, number, copiedBytes, devices);
     }
 
     /** Whether the snapshot has that mark. */
@@ -130,7 +152,8 @@ public record SnapshotEntry(
         } else {
             all.remove(mark);
         }
-        return new SnapshotEntry(spec, made, message, parent, ownBytes, pausedUs, scheduled, part, all, revision);
+        return new SnapshotEntry(
+                spec, made, message, parent, ownBytes, pausedUs, scheduled, part, all, revision, copiedBytes, devices);
     }
 
     /** Whether the snapshot's VM still exists. A later VM of the same name does not count. */
@@ -152,6 +175,24 @@ public record SnapshotEntry(
         return spec;
     }
 
+    /** Returns whether both snapshots were taken during the same pause of the same VM. */
+    public boolean isSimultaneous(SnapshotEntry other) {
+        return spec.isSameVm(other.spec) && made.equals(other.made) && Objects.equals(spec.state(), other.spec.state());
+    }
+
+    /** Returns the spec without the ids whose content the snapshot does not store. */
+    ResolvedSpec stored() {
+        return part == null
+                ? spec
+                : spec.saved(
+                        spec.disks().stream()
+                                .map(disk -> disk.now(disk.origin()))
+                                .toList(),
+                        List.of(),
+                        spec.memory(),
+                        spec.state());
+    }
+
     /** Returns why a VM whose current state is {@code now} cannot resume this snapshot's memory, or empty if it can. */
     public Optional<String> unfitFor(ResolvedSpec now) {
 
@@ -168,9 +209,9 @@ public record SnapshotEntry(
                 .toList();
     }
 
-    /** Returns the spec that restores the original VM to this snapshot. */
+    /** Returns the spec that restores the original VM to this snapshot, without host directories. */
     public ResolvedSpec back(String snapshot) {
-        return spec.restoredAs(snapshot, spec.name(), spec.networks(), true);
+        return spec.restoredAs(snapshot, spec.name(), spec.networks(), true).withFolders(List.of());
     }
 
     /** Returns the spec of a clone of this snapshot, with its own name and addresses. */
@@ -180,7 +221,8 @@ public record SnapshotEntry(
                         snapshot,
                         name,
                         spec.networks().stream().map(ResolvedSpec.Nic::forClone).toList(),
-                        false);
+                        false)
+                .withFolders(List.of());
     }
 
     /**

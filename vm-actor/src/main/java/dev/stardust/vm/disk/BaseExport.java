@@ -35,6 +35,27 @@ public final class BaseExport {
     /** The name of the RAM file, a sparse file of the RAM's size. */
     public static final String MEMORY = "memory";
 
+    /** The argument that makes {@link #MOMENT} skip the vCPU and device state. Older workers ignore it. */
+    public static final String NO_STATE = "noState";
+
+    /** The argument of {@link #AHEAD} that names the export, and makes the worker track the changes after it. */
+    public static final String ID = "id";
+
+    /** Reports that the export {@link #ID} was stored as the manifest that later exports name as {@link #PARENT}. */
+    public static final String STORED = "base.stored";
+
+    /**
+     * The argument of {@link #AHEAD} with the manifest of an earlier memory. If the worker knows the changes since, it
+     * exports only those and writes {@link #WINDOWS}.
+     */
+    public static final String PARENT = "parent";
+
+    /**
+     * The name of a file with one bit per 64 KiB window of RAM, lowest bit first. If it exists, {@link #MEMORY} holds
+     * only these windows, and the others are as in the parent.
+     */
+    public static final String WINDOWS = "memory.windows";
+
     private BaseExport() {}
 
     /**

@@ -1,14 +1,16 @@
 package dev.stardust.vm.export;
 
-import dev.stardust.hypervisor.libc.Libc;
-import dev.stardust.hypervisor.libc.NativeException;
-import dev.stardust.hypervisor.libc.OpenFlags;
-import dev.stardust.hypervisor.memory.TouchedPages;
+import dev.stardust.chunk.manifest.PageRuns;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.qemu.QemuMachine;
+import dev.stardust.vm.worker.HostedMachine;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.BitSet;
+import java.util.Optional;
 
 /** Pre-copies guest RAM to a file in rounds, using the same dirty page log as live migration. */
 final class MemoryRounds implements AutoCloseable {
@@ -18,49 +20,111 @@ final class MemoryRounds implements AutoCloseable {
     private static final int FEW_PAGES = 256;
 
     private final LocalMachine machine;
-    private final String base;
+    private final WriteHistory history;
     private final MemoryCopy file;
+    private final Path windowsFile;
     private final DirtyBitmap pages;
+
+    /** The windows that the file holds, or null if it holds all RAM. See {@link BaseExport#WINDOWS}. */
+    private BitSet windows;
+
+    private String exportId;
     private boolean logs;
     private boolean finished;
 
-    /** @param base the file that the RAM started from, or null */
-    MemoryRounds(LocalMachine machine, String base, Path target) throws IOException {
-        this.machine = machine;
-        this.base = base;
+    /** Prepares a copy that is unrelated to the VM's snapshots. */
+    MemoryRounds(HostedMachine vm, Path target) throws IOException {
+        this(vm, new WriteHistory(vm), target);
+    }
+
+    MemoryRounds(HostedMachine vm, WriteHistory history, Path target) throws IOException {
+        this.machine = vm.machineAs(LocalMachine.class);
+        this.history = history;
+        windowsFile = target.resolveSibling(BaseExport.WINDOWS);
+        Files.deleteIfExists(windowsFile);
         pages = DirtyBitmap.forBytes(machine.memory().sizeBytes());
         file = new MemoryCopy(target, machine.memory());
     }
 
-    /** Copies all RAM while the guest runs, then repeats for the dirty pages as long as each round halves them. */
+    /** Pre-copies all RAM. */
     void preCopy() throws IOException {
-        machine.startDirtyLog();
+        preCopy(null, null);
+    }
+
+    /**
+     * Copies RAM while the guest runs, then repeats for the dirty pages as long as each round halves them.
+     *
+     * @param id see {@link BaseExport#ID}; may be null
+     * @param parent see {@link BaseExport#PARENT}; may be null
+     */
+    void preCopy(String id, String parent) throws IOException {
+        exportId = id;
+        history.update();
         logs = true;
-        machine.collectDirty(pages);
-        chooseAll();
+        Optional<DirtyBitmap> changed = Optional.ofNullable(parent).flatMap(history::changedSince);
+        if (changed.isPresent()) {
+            windows = new BitSet();
+            addWindows(changed.get());
+        } else {
+            history.populated().orInto(pages);
+        }
         copy();
         // A second pass faults in the file mapping, which would otherwise happen during the pause.
-        machine.collectDirty(pages);
-        machine.memory().addTouched(pages);
+        collect();
+        if (windows == null) {
+            machine.memory().addTouched(pages);
+        } else {
+            file.addWritten(pages);
+        }
         long copied = copy();
         long before = Long.MAX_VALUE;
         for (int round = 0; round < MOST_ROUNDS && copied > FEW_PAGES && copied < before / 2; round++) {
             before = copied;
-            machine.collectDirty(pages);
+            collect();
             copied = copy();
+        }
+    }
+
+    private void collect() {
+        history.collect(pages);
+        if (windows != null) {
+            addWindows(pages);
+        }
+    }
+
+    /** A chunk is replaced as a whole, so the file needs the neighbors of a changed page too. */
+    private void addWindows(DirtyBitmap changed) {
+        long page = changed.nextSet(0);
+        while (page >= 0) {
+            int window = (int) (page / PageRuns.WINDOW_PAGES);
+            long first = (long) window * PageRuns.WINDOW_PAGES;
+            long end = first + PageRuns.WINDOW_PAGES;
+            if (!windows.get(window)) {
+                windows.set(window);
+                for (long neighbor = first; neighbor < end; neighbor++) {
+                    if (history.populated().get(neighbor)) {
+                        pages.set(neighbor);
+                    }
+                }
+            }
+            page = changed.nextSet(end);
         }
     }
 
     /** Selects the remaining pages while the guest is paused. The following {@link #copy} does not call the machine. */
     void selectFinalPages() {
         finished = true;
-        if (logs) {
-            machine.collectDirty(pages);
-            if (base == null && machine instanceof QemuMachine qemu && qemu.logsByHash()) {
+        if (!logs) {
+            history.findPopulated().orInto(pages);
+            return;
+        }
+        collect();
+        if (machine instanceof QemuMachine qemu && qemu.logsByHash()) {
+            if (machine.memory().file() >= 0) {
                 file.addWritten(pages); // The hash log may miss a page that the guest has since released.
             }
-        } else {
-            chooseAll();
+        } else if (exportId != null) {
+            history.restartAt(exportId);
         }
     }
 
@@ -68,20 +132,10 @@ final class MemoryRounds implements AutoCloseable {
         return finished;
     }
 
-    private void chooseAll() {
-        machine.memory().addTouched(pages); // Reading untouched pages would allocate them.
-        if (base == null) {
-            return;
-        }
-        try {
-            int fd = Libc.open(base, OpenFlags.READ_ONLY);
-            try {
-                TouchedPages.ofFile(fd, machine.memory().sizeBytes(), pages);
-            } finally {
-                Libc.C.close(fd);
-            }
-        } catch (NativeException deleted) {
-            pages.setAll();
+    /** Records which windows an incremental copy holds. Call it after the last round. */
+    void writeWindows() throws IOException {
+        if (windows != null) {
+            Files.write(windowsFile, windows.toByteArray());
         }
     }
 
@@ -100,8 +154,6 @@ final class MemoryRounds implements AutoCloseable {
     @Override
     public void close() {
         file.close();
-        if (logs) {
-            machine.stopDirtyLog();
-        }
+        history.release();
     }
 }

@@ -39,7 +39,7 @@ final class MoveSource {
         release();
         directory = Files.createDirectories(target);
         flushDisks();
-        rounds = opened.add(new MemoryRounds(machine, vm.spec().base(), directory.resolve(MoveOps.MEMORY)));
+        rounds = opened.add(new MemoryRounds(vm, directory.resolve(MoveOps.MEMORY)));
         for (MemoryTransfer block : vm.blocks()) {
             OutputStream file = opened.add(Files.newOutputStream(directory.resolve(MoveOps.BLOCK + blocks.size())));
             byte[] piece = new byte[MemoryTransfer.MAX_PIECE_BYTES];

@@ -32,12 +32,14 @@ final class VmExport {
     private static final Reply NO_LAYERS = new Reply(new int[0]);
 
     private final HostedMachine vm;
+    private final WriteHistory history;
     private volatile MemoryRounds rounds;
     private volatile boolean ends;
     private final List<MemoryTransfer.Copy> blocks = new ArrayList<>();
 
     private VmExport(HostedMachine vm) {
         this.vm = vm;
+        history = new WriteHistory(vm);
     }
 
     static Map<String, WorkerOp> ops() {
@@ -51,6 +53,8 @@ final class VmExport {
                 op(all, VmExport::preCopy),
                 BaseExport.OWN,
                 op(all, VmExport::exportPrivatePages),
+                BaseExport.STORED,
+                op(all, VmExport::stored),
                 BaseExport.DONE,
                 op(all, (export, args) -> export.done()));
     }
@@ -99,7 +103,15 @@ final class VmExport {
     private Reply preCopy(JsonNode args) throws IOException {
         done(); // Discards an export left by a node that died.
         rounds = begin(args);
-        rounds.preCopy();
+        rounds.preCopy(
+                args.path(BaseExport.ID).textValue(),
+                args.path(BaseExport.PARENT).textValue());
+        return NO_LAYERS;
+    }
+
+    private Reply stored(JsonNode args) {
+        history.stored(
+                args.path(BaseExport.ID).asText(), args.path(BaseExport.PARENT).asText());
         return NO_LAYERS;
     }
 
@@ -129,7 +141,9 @@ final class VmExport {
         try {
             machine.pause().toCompletableFuture().join();
             // Other systems support only disk snapshots, and the state would include all of RAM.
-            state = HostSystem.IS_LINUX ? stateAndMemory(args, machine).bytes() : new byte[0];
+            state = HostSystem.IS_LINUX && !args.path(BaseExport.NO_STATE).asBoolean()
+                    ? stateAndMemory(args, machine).bytes()
+                    : new byte[0];
             for (MemoryTransfer.Copy block : blocks) {
                 block.finish();
             }
@@ -174,12 +188,13 @@ final class VmExport {
     private static void finish(MemoryRounds last) throws IOException {
         if (last != null) {
             last.copy();
+            last.writeWindows();
         }
     }
 
     private MemoryRounds begin(JsonNode args) throws IOException {
         Path file = Files.createDirectories(folder(args)).resolve(BaseExport.MEMORY);
-        return new MemoryRounds(vm.machineAs(LocalMachine.class), vm.spec().base(), file);
+        return new MemoryRounds(vm, history, file);
     }
 
     private synchronized Reply done() {

@@ -14,8 +14,9 @@ import java.util.stream.Stream;
  * @param spec the VM's spec with the saved disks, volumes, memory and device state
  * @param storedBytes bytes that were new to the chunk store
  * @param pausedUs how long the guest was paused, in microseconds
+ * @param copiedBytes the bytes of memory that were copied and hashed; null without memory
  */
-public record Snapshot(ResolvedSpec spec, long storedBytes, long pausedUs) {
+public record Snapshot(ResolvedSpec spec, long storedBytes, long pausedUs, Long copiedBytes) {
     /** Returns the manifests of the disks, then those of the volumes. A read-only volume has null. */
     List<ChunkId> roots() {
         Stream<String> disks = spec.disks().stream().map(ResolvedSpec.Disk::manifest);

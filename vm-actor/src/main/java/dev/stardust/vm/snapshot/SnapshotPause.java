@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.vm.disk.BaseExport;
+import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.WorkerCodec;
 import dev.stardust.vm.worker.WorkerException;
@@ -26,9 +27,16 @@ final class SnapshotPause {
      *     them
      */
     static CompletionStage<BaseExport.Taken> take(
-            RemoteMachine machine, Path folder, Path segments, boolean disksAlone, Duration limit) {
+            RemoteMachine machine, Path folder, Path segments, Keeping options, Duration limit) {
         Map<String, Object> args = Map.of(
-                "folder", folder.toString(), "segments", segments.toString(), BaseExport.DISKS_ALONE, disksAlone);
+                "folder",
+                folder.toString(),
+                "segments",
+                segments.toString(),
+                BaseExport.DISKS_ALONE,
+                options.disksAlone(),
+                BaseExport.NO_STATE,
+                !options.savesState());
         return machine.request(BaseExport.MOMENT, args, limit)
                 .thenApply(taken -> WorkerCodec.fromTree(taken, BaseExport.Taken.class))
                 .exceptionallyCompose(failure ->

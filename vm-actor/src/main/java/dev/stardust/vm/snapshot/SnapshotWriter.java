@@ -13,6 +13,7 @@ import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.volume.DeltaVolume;
+import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.ManifestVolume;
 import dev.stardust.chunk.volume.Sealer;
 import dev.stardust.hypervisor.libc.Libc;
@@ -34,6 +35,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /** Writes a snapshot's memory, device state, disks and volumes to the chunk store. Methods block. */
 final class SnapshotWriter {
@@ -80,7 +82,7 @@ final class SnapshotWriter {
             volumes.add(now == null ? volume : volume.now(now));
         }
         return new Snapshot(
-                host.assigned(vm).saved(saved, volumes, null, null).withRegions(regions), sink.storedBytes(), 0);
+                host.assigned(vm).saved(saved, volumes, null, null).withRegions(regions), sink.storedBytes(), 0, null);
     }
 
     /**
@@ -99,17 +101,19 @@ final class SnapshotWriter {
     }
 
     /** Stores what the worker of a running VM has exported. */
-    Snapshot writeExported(ResolvedSpec vm, Export export, Keeping options) throws IOException {
+    Snapshot writeExported(ResolvedSpec vm, Export export, Keeping options, Optional<ParentMemory> parent)
+            throws IOException {
         CountingSink sink = new CountingSink(chunks.sink(options.level()));
-        String memory = options.disksAlone()
+        Manifest copied =
+                options.disksAlone() ? null : memory(export, host.assigned(vm).mappedMib(), sink);
+        String memory = copied == null
                 ? null
-                : ManifestStore.write(memory(export, host.assigned(vm).mappedMib(), sink), sink)
-                        .hex();
-        String state = options.disksAlone() && options.devices() == null ? null : state(export, vm, sink);
+                : ManifestStore.write(completed(copied, export, parent), sink).hex();
+        String state = options.savesState() ? state(export, vm, sink) : null;
         List<ResolvedSpec.Disk> made = new ArrayList<>();
         for (int i = 0; i < vm.disks().size(); i++) {
             ResolvedSpec.Disk disk = vm.disks().get(i);
-            made.add(disk.savedAs(disk(vm, i, export, sink).hex()));
+            made.add(disk.savedAs(disk(vm, i, export, options, sink).hex()));
         }
         List<VolumeMount> volumes = new ArrayList<>();
         for (VolumeMount volume : vm.extras().volumes()) {
@@ -117,15 +121,14 @@ final class SnapshotWriter {
             volumes.add(
                     volume.readOnly()
                             ? volume
-                            : volume.now(sealer.seal(HostDisks.layers(export.folder(), index), sink)
-                                    .hex()));
+                            : volume.now(seal(export, index, options, sink).hex()));
         }
         sink.sync();
-        StoredSave regions = vm.extras().persistentMemory() == null
+        StoredSave regions = vm.extras().persistentMemory() == null || (memory == null && !options.savesDisks())
                 ? null
                 : host.persistentMemories().orElseThrow().storeLinked(vm, export.folder(), sink);
         ResolvedSpec now = host.assigned(vm).saved(made, volumes, memory, state).withRegions(regions);
-        return new Snapshot(now, sink.storedBytes(), export.pausedUs());
+        return new Snapshot(now, sink.storedBytes(), export.pausedUs(), copied == null ? null : copied.dataBytes());
     }
 
     /**
@@ -148,6 +151,18 @@ final class SnapshotWriter {
         return id.hex();
     }
 
+    /** Adds the parent's chunks to an incremental copy. */
+    private static Manifest completed(Manifest copied, Export export, Optional<ParentMemory> parent)
+            throws IOException {
+        Path windows = export.folder().resolve(BaseExport.WINDOWS);
+        if (Files.notExists(windows)) {
+            return copied;
+        }
+        ParentMemory before =
+                parent.orElseThrow(() -> new IOException("the worker exported only part of the memory. Try again"));
+        return before.patched(before.readWindows(windows), copied);
+    }
+
     private static Manifest memory(Export export, int mappedMib, ChunkSink sink) throws IOException {
         long length = (long) mappedMib << 20;
         int fd = Libc.open(export.folder().resolve(BaseExport.MEMORY).toString(), OpenFlags.READ_ONLY);
@@ -160,7 +175,8 @@ final class SnapshotWriter {
         }
     }
 
-    private ChunkId disk(ResolvedSpec vm, int index, Export export, ChunkSink sink) throws IOException {
+    private ChunkId disk(ResolvedSpec vm, int index, Export export, Keeping options, ChunkSink sink)
+            throws IOException {
         ResolvedSpec.Disk spec = vm.disks().get(index);
         ChunkId root = ChunkId.ofHex(spec.manifest());
         if (spec.readOnly()) {
@@ -174,7 +190,12 @@ final class SnapshotWriter {
                 return ManifestStore.write(Sealer.seal(before, disk, sink, THREADS), sink);
             }
         }
-        return sealer.seal(HostDisks.layers(export.folder(), index), sink);
+        return seal(export, index, options, sink);
+    }
+
+    private ChunkId seal(Export export, int index, Keeping options, ChunkSink sink) throws IOException {
+        DiskLayers layers = HostDisks.layers(export.folder(), index);
+        return options.savesDisks() ? sealer.seal(layers, sink) : sealer.fingerprint(layers);
     }
 
     private static ByteBuffer direct(byte[] bytes) {

@@ -20,7 +20,9 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -41,6 +43,7 @@ public final class Snapshotter {
     private static final int SLOW_DISK_MIB_PER_S = 32;
 
     private final Path data;
+    private final ChunkNode chunks;
 
     private final SnapshotHost host;
     private final VmDirectories directories;
@@ -56,6 +59,7 @@ public final class Snapshotter {
     /** Creates a snapshotter for the node with the data directory {@code data}. */
     public Snapshotter(Path data, ChunkNode chunks, SnapshotHost host, HostDisks hostDisks, Executor blocking) {
         this.data = data;
+        this.chunks = chunks;
         this.host = host;
         this.directories = hostDisks.directories();
         this.blocking = blocking;
@@ -68,18 +72,23 @@ public final class Snapshotter {
     /** Snapshots a running VM. */
     public CompletionStage<Snapshot> save(ResolvedSpec vm, RemoteMachine machine, PauseHooks hooks, Keeping options) {
         SnapshotQueue.Turn turn = queue.enqueue(vm.name());
+        String id = options.parent() == null ? null : UUID.randomUUID().toString();
+        CompletableFuture<Optional<ParentMemory>> parent = loadParent(vm, options);
         CompletionStage<Export> export = turn.await()
                 .thenCompose(first -> trigger.await(vm.name(), machine, hooks))
                 .thenCompose(ready -> host.memoryComplete(vm))
                 .thenCompose(complete -> FrozenDisks.prepare(machine))
                 // QEMU syncs its disks when it pauses. Flushing first keeps the pause short.
                 .thenCompose(prepared -> FrozenDisks.flush(machine).exceptionally(ofOlderWorker -> null))
-                .thenCompose(flushed -> capture(vm, machine, hooks, options));
+                .thenCompose(flushed -> parent)
+                .thenCompose(loaded -> capture(vm, machine, hooks, options, precopyArguments(vm, id, loaded)));
         CompletionStage<Snapshot> saved = export.thenCompose(files ->
                         files.layers() == null ? CompletableFuture.completedStage(files) : flushed(machine, files))
-                .thenApplyAsync(files -> store(vm, files, options), blocking);
+                .thenApplyAsync(files -> store(vm, files, options, parent.join()), blocking)
+                .thenCompose(snapshot -> reportStored(machine, id, snapshot));
         // The caller gets the result before the disks are rebased onto the new chunks, or thawed after a failure.
-        saved.handle((done, failure) -> export.thenCompose(files -> rebaseOrThaw(vm, machine, files, done)))
+        saved.handle((done, failure) -> export.thenCompose(
+                        files -> rebaseOrThaw(vm, machine, files, options.savesDisks() ? done : null)))
                 .thenCompose(stage -> stage)
                 .whenCompleteAsync(
                         (all, failure) -> {
@@ -93,9 +102,38 @@ public final class Snapshotter {
         return saved;
     }
 
-    private Snapshot store(ResolvedSpec vm, Export export, Keeping options) {
+    private CompletableFuture<Optional<ParentMemory>> loadParent(ResolvedSpec vm, Keeping options) {
+        return options.parent() == null || options.parent().isEmpty()
+                ? CompletableFuture.completedFuture(Optional.empty())
+                : CompletableFuture.supplyAsync(
+                        () -> ParentMemory.load(
+                                options.parent(), (long) host.assigned(vm).mappedMib() << 20, chunks),
+                        blocking);
+    }
+
+    private Map<String, String> precopyArguments(ResolvedSpec vm, String id, Optional<ParentMemory> parent) {
+        Map<String, String> arguments =
+                new HashMap<>(Map.of("folder", folder(vm.name()).toString()));
+        if (id != null) {
+            arguments.put(BaseExport.ID, id);
+        }
+        parent.ifPresent(memory -> arguments.put(BaseExport.PARENT, memory.id()));
+        return arguments;
+    }
+
+    /** If the worker misses this report, the next snapshot copies all memory. */
+    private static CompletionStage<Snapshot> reportStored(RemoteMachine machine, String id, Snapshot snapshot) {
+        String memory = snapshot.spec().memory();
+        return id == null || memory == null
+                ? CompletableFuture.completedStage(snapshot)
+                : machine.request(
+                                BaseExport.STORED, Map.of(BaseExport.ID, id, BaseExport.PARENT, memory), EXPORT_TIMEOUT)
+                        .handle((done, failure) -> snapshot);
+    }
+
+    private Snapshot store(ResolvedSpec vm, Export export, Keeping options, Optional<ParentMemory> parent) {
         try {
-            return writer.writeExported(vm, export, options);
+            return writer.writeExported(vm, export, options, parent);
         } catch (IOException e) {
             throw new UncheckedIOException("cannot store the snapshot: " + e.getMessage(), e);
         }
@@ -115,14 +153,15 @@ public final class Snapshotter {
      * A snapshot and a migration both pause the guest, and one would resume it during the other's pause. So they
      * exclude each other.
      */
-    private CompletionStage<Export> capture(ResolvedSpec vm, RemoteMachine machine, PauseHooks hooks, Keeping options) {
+    private CompletionStage<Export> capture(
+            ResolvedSpec vm, RemoteMachine machine, PauseHooks hooks, Keeping options, Map<String, String> precopy) {
         CompletableFuture<Void> resumed = new CompletableFuture<>();
         paused.put(vm.name(), resumed);
         CompletionStage<Export> export = host.isMigrating(machine)
                 ? CompletableFuture.failedStage(new ClusterException(
                         ErrorCode.CONFLICT,
                         "VM " + vm.name() + " is migrating. Try again when the migration has finished"))
-                : precopy(vm, machine, options)
+                : precopy(vm, machine, options, precopy)
                         .thenCompose(done -> hooks.beforePause().get())
                         .thenCompose(done -> export(vm, machine, hooks, options))
                         .thenComposeAsync(exported -> moveOutOfVm(vm, machine, exported), blocking)
@@ -157,13 +196,12 @@ public final class Snapshotter {
     }
 
     /** Writes out memory before the pause. An older worker cannot, and writes all of it during the pause. */
-    private CompletionStage<?> precopy(ResolvedSpec vm, RemoteMachine machine, Keeping options) {
+    private CompletionStage<?> precopy(
+            ResolvedSpec vm, RemoteMachine machine, Keeping options, Map<String, String> arguments) {
         if (options.disksAlone()) {
             return CompletableFuture.completedStage(null);
         }
-        return machine.request(
-                        BaseExport.AHEAD, Map.of("folder", folder(vm.name()).toString()), exportTimeout(vm))
-                .exceptionally(failure -> null);
+        return machine.request(BaseExport.AHEAD, arguments, exportTimeout(vm)).exceptionally(failure -> null);
     }
 
     private static Duration exportTimeout(ResolvedSpec vm) {
@@ -175,7 +213,7 @@ public final class Snapshotter {
     /** The guest is paused only while its worker writes out the remaining pages. */
     private CompletionStage<Export> export(ResolvedSpec vm, RemoteMachine machine, PauseHooks hooks, Keeping options) {
         Path folder = folder(vm.name());
-        return SnapshotPause.take(machine, folder, DataLayout.segments(data), options.disksAlone(), exportTimeout(vm))
+        return SnapshotPause.take(machine, folder, DataLayout.segments(data), options, exportTimeout(vm))
                 .handle((taken, failure) -> hooks.afterResume().get().thenApply(told -> {
                     if (failure != null) {
                         throw new IllegalStateException("cannot save the VM's state: " + Causes.text(failure), failure);

@@ -1,5 +1,7 @@
 package dev.stardust.vm.spec;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
+
 /**
  * Snapshot options: what a snapshot of a VM includes and how it is taken.
  *
@@ -7,8 +9,19 @@ package dev.stardust.vm.spec;
  * @param disksAlone whether memory is omitted
  * @param level the zstd level for new chunks; 0 for the host's default
  * @param devices true to save vCPU and device state even without memory, otherwise null
+ * @param reports true to record the status and counters of the devices, otherwise null
+ * @param withoutDisks true to only compute the ids of the disks and volumes, otherwise null
+ * @param parent the manifest of the memory to save only the changes from, or empty to copy all memory. Unless it is
+ *     null, the VM's changes are tracked for its next snapshot
  */
-public record Keeping(boolean quiesce, boolean disksAlone, int level, Boolean devices) {
+public record Keeping(
+        boolean quiesce,
+        boolean disksAlone,
+        int level,
+        Boolean devices,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean reports,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean withoutDisks,
+        @JsonInclude(JsonInclude.Include.NON_NULL) String parent) {
     /** A full snapshot, taken without quiescing the guest. */
     public static final Keeping WHOLE = new Keeping(false, false, 0);
 
@@ -18,5 +31,37 @@ public record Keeping(boolean quiesce, boolean disksAlone, int level, Boolean de
     /** Creates options that save vCPU and device state only together with memory. */
     public Keeping(boolean quiesce, boolean disksAlone, int level) {
         this(quiesce, disksAlone, level, null);
+    }
+
+    /** Creates options that save the disks and do not track changes. */
+    public Keeping(boolean quiesce, boolean disksAlone, int level, Boolean devices) {
+        this(quiesce, disksAlone, level, devices, null, null, null);
+    }
+
+    /** Returns whether the vCPU and device state is saved. */
+    public boolean savesState() {
+        return !disksAlone || devices != null;
+    }
+
+    /** Returns whether the content of the disks and volumes is stored. */
+    public boolean savesDisks() {
+        return withoutDisks == null;
+    }
+
+    /**
+     * Applies the user's {@code includeDevices} and {@code includeCpuState}, each of which is null if it is not set.
+     * Memory can be resumed only with both, so it is omitted without one of them.
+     *
+     * @throws IllegalArgumentException if the CPU state is requested, but cannot be used
+     */
+    public Keeping including(Boolean includeDevices, Boolean includeCpuState) {
+        boolean withDevices = includeDevices == null ? !disksAlone : includeDevices;
+        boolean resumable = !disksAlone && withDevices && !Boolean.FALSE.equals(includeCpuState);
+        if (Boolean.TRUE.equals(includeCpuState) && !resumable) {
+            throw new IllegalArgumentException(
+                    "the CPU state can be saved only together with the memory and the devices: include both, or omit includeCpuState");
+        }
+        Boolean withReports = withDevices && !resumable ? true : null;
+        return new Keeping(quiesce, !resumable, level, devices, withReports, withoutDisks, parent);
     }
 }

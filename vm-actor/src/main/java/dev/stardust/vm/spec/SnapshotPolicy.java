@@ -38,12 +38,23 @@ public record SnapshotPolicy(long everyS, int keepLast, int keepHourly, int keep
                 in.wholeNumber("keepLast", USUALLY_KEPT, 1, MOST_KEPT),
                 in.wholeNumber("keepHourly", 0, 0, MOST_KEPT),
                 in.wholeNumber("keepDaily", 0, 0, MOST_KEPT),
-                new Keeping(
-                        in.flag("quiesce", false),
-                        in.text("include", "all", INCLUDE, "all or disks").equals("disks"),
-                        in.wholeNumber("level", 0, 1, Keeping.HIGHEST_LEVEL)));
+                options(in));
         in.finish();
         return policy;
+    }
+
+    private static Keeping options(FieldReader in) {
+        Keeping options = new Keeping(
+                in.flag("quiesce", false),
+                in.text("include", "all", INCLUDE, "all or disks").equals("disks"),
+                in.wholeNumber("level", 0, 1, Keeping.HIGHEST_LEVEL));
+        boolean devices = in.flag("includeDevices", !options.disksAlone());
+        try {
+            return options.including(devices, in.flag("includeCpuState", devices && !options.disksAlone()));
+        } catch (IllegalArgumentException e) {
+            in.error("includeCpuState", e.getMessage());
+            return options;
+        }
     }
 
     private static Duration period(String text) {

@@ -32,11 +32,27 @@ public final class LayerSealer {
      * sync.
      */
     public ChunkId seal(DiskLayers frozen, ChunkSink sink) throws IOException {
+        return write(frozen, new AlsoLocal(sink, chunks.store()));
+    }
+
+    /** Returns the id that {@link #seal} would return, and stores nothing. */
+    public ChunkId fingerprint(DiskLayers frozen) throws IOException {
+        return write(frozen, new ChunkSink() {
+            @Override
+            public int put(ChunkId id, ByteBuffer raw) {
+                return 0;
+            }
+
+            @Override
+            public void sync() {}
+        });
+    }
+
+    private ChunkId write(DiskLayers frozen, ChunkSink sink) throws IOException {
         Manifest before = baseManifest(frozen);
         try (MachineDisk below =
                 MachineDisk.open(frozen, map -> ManifestVolume.of(before, chunks.tier()), MachineDisk.Use.FROZEN)) {
-            ChunkSink both = new AlsoLocal(sink, chunks.store());
-            return ManifestStore.write(below.seal(before, both, THREADS), both);
+            return ManifestStore.write(below.seal(before, sink, THREADS), sink);
         }
     }
 

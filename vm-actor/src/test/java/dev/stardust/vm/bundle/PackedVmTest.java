@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.KernelEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -16,6 +17,7 @@ import dev.stardust.vm.catalog.Roots;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hardware;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.PersistentMemory;
 import dev.stardust.vm.spec.VolumeMount;
@@ -143,5 +145,23 @@ class PackedVmTest {
         assertTrue(json.contains("\"id\":\"" + id + "\""), json);
         assertEquals(id, PackedVm.ofJson(json, "x").vm().id());
         assertThrows(BundleException.class, () -> PackedVm.ofJson(json.replace(id, "not an id"), "x"));
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "bootMemoryMib\":64|bootMemoryMib\":2147483647",
+                "maxCpus\":8|maxCpus\":4096",
+                "addedMib\":[0]|addedMib\":[2048]",
+                "disk-0|disk-0,file=x"
+            })
+    void hardwareIsPackedWithTheMemoryAndValidated(String valid, String invalid) throws IOException {
+        MachineLayout layout = new MachineLayout(8, List.of(0), 2048, List.of(0), Map.of("disk-0", 0));
+        PackedVm packed = PackedVm.of(
+                vm.withExtras(vm.extras().withHardware(new Hardware(1, 64, layout, List.of(), Map.of()))), "", false);
+        assertEquals(2112, PackedVm.ofJson(packed.json(), "x").vm().mappedMib());
+        assertNull(packed.disksAlone().vm().extras().hardware());
+        assertThrows(BundleException.class, () -> PackedVm.ofJson(packed.json().replace(valid, invalid), "x"));
     }
 }

@@ -43,7 +43,9 @@ class SnapshotPolicyTest {
                 "every: 5",
                 "every: 1h, keepLast: 0",
                 "every: 1h, level: 20",
-                "every: 1h, keep: 1"
+                "every: 1h, keep: 1",
+                "every: 1h, include: disks, includeCpuState: true",
+                "every: 1h, includeDevices: false, includeCpuState: true"
             })
     void errorNamesTheInvalidField(String fields) {
         String said = assertThrows(SpecException.class, () -> policy(fields)).getMessage();
@@ -74,5 +76,21 @@ class SnapshotPolicyTest {
         Instant future = BEGIN.plus(Duration.ofDays(365));
         assertTrue(policy.isDue(List.of(future), BEGIN));
         assertEquals(List.of(), policy.expired(Map.of("wrong", future, "right", BEGIN), BEGIN));
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "includeDevices: true, includeCpuState: true|true|",
+                "includeCpuState: false|false|true",
+                "includeDevices: false|false|",
+                "include: disks|false|",
+                "include: disks, includeDevices: true|false|true"
+            })
+    void memoryNeedsBothDevicesAndCpuState(String fields, boolean memory, Boolean reports) {
+        assertEquals(
+                new Keeping(false, !memory, 0, null, reports, null, null),
+                policy("every: 1h, " + fields).how());
     }
 }

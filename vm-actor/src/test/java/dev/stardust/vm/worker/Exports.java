@@ -2,12 +2,16 @@ package dev.stardust.vm.worker;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.vm.disk.BaseExport;
+import dev.stardust.vm.qemu.KernelWrites;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.Map;
 import java.util.concurrent.Callable;
 
@@ -31,10 +35,44 @@ final class Exports {
         byte[] whole = Files.readAllBytes(atOnce.resolve(BaseExport.MEMORY));
         assertFalse(Arrays.equals(early, whole), "the guest wrote meanwhile");
         assertEquals(-1, Arrays.mismatch(whole, Files.readAllBytes(rounds.resolve(BaseExport.MEMORY))));
+        assertIncrementMissesNothing(machine, folder, whole, meanwhile);
+    }
+
+    /** Asserts that an incremental export and its parent equal a full copy. The guest is paused before and after. */
+    private static void assertIncrementMissesNothing(
+            RemoteMachine machine, Path folder, byte[] parent, Callable<?> meanwhile) throws Exception {
+        Path increment = folder.resolve("increment");
+        Path atOnce = folder.resolve("at-once");
+        ask(machine, BaseExport.STORED, folder);
+        machine.resume().toCompletableFuture().join();
+        meanwhile.call();
+        ask(machine, BaseExport.AHEAD, increment);
+        machine.pause().toCompletableFuture().join();
+        ask(machine, BaseExport.OP, increment);
+        ask(machine, BaseExport.OP, atOnce);
+        ask(machine, BaseExport.DONE, atOnce);
+        assertTrue(Files.exists(increment.resolve(BaseExport.WINDOWS)) || !KernelWrites.areTold());
+        assertEquals(
+                -1, Arrays.mismatch(Files.readAllBytes(atOnce.resolve(BaseExport.MEMORY)), read(increment, parent)));
+    }
+
+    /** Returns the memory of an export, which may be an increment to {@code parent}. */
+    static byte[] read(Path folder, byte[] parent) throws IOException {
+        byte[] exported = Files.readAllBytes(folder.resolve(BaseExport.MEMORY));
+        if (!Files.exists(folder.resolve(BaseExport.WINDOWS))) {
+            return exported;
+        }
+        byte[] all = parent.clone();
+        BitSet.valueOf(Files.readAllBytes(folder.resolve(BaseExport.WINDOWS))).stream()
+                .forEach(window -> System.arraycopy(exported, window << 16, all, window << 16, 1 << 16));
+        return all;
     }
 
     private static void ask(RemoteMachine machine, String op, Path folder) {
-        machine.request(op, Map.of("folder", folder.toString()), LIMIT)
+        machine.request(
+                        op,
+                        Map.of("folder", folder.toString(), BaseExport.ID, "id", BaseExport.PARENT, "parent"),
+                        LIMIT)
                 .toCompletableFuture()
                 .join();
     }
