@@ -40,7 +40,7 @@ final class LabInitramfs {
             "virtio_net",
             "vmw_vsock_virtio_transport",
             "virtio_balloon",
-"virtio_mem",
+            "virtio_mem",
             "virtio_scsi",
             "sr_mod",
             "isofs",

@@ -2,6 +2,7 @@ package dev.stardust.hypervisor.boot;
 
 import java.util.List;
 import java.util.SortedMap;
+
 /**
  * The hardware that a machine can gain or lose after it has booted.
  *

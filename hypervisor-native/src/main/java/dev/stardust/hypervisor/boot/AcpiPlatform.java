@@ -14,7 +14,8 @@ import java.util.List;
  *     registers ({@link dev.stardust.hypervisor.platform.PmRegisters})
  * @param hotplug the hardware that can change, or null. If set, it determines the APIC ids and the present vCPUs
  */
-public record AcpiPlatform(int vcpus, int maxVcpus, List<VirtioSlot> virtio, int eventGsi, boolean legacy, AcpiHotplug hotplug) {
+public record AcpiPlatform(
+        int vcpus, int maxVcpus, List<VirtioSlot> virtio, int eventGsi, boolean legacy, AcpiHotplug hotplug) {
     /** The maximum number of vCPUs. APIC ids have 8 bits, and the IOAPIC and broadcast use one id each. */
     public static final int MAX_VCPUS = 254;
 
@@ -35,11 +36,20 @@ public record AcpiPlatform(int vcpus, int maxVcpus, List<VirtioSlot> virtio, int
         }
     }
 
-/** Describes a machine with fixed hardware. */
-public AcpiPlatform(int vcpus, int maxVcpus, List<VirtioSlot> virtio, int eventGsi, boolean legacy) { this(vcpus, maxVcpus, virtio, eventGsi, legacy, null); }
+    /** Describes a machine with fixed hardware. */
+    public AcpiPlatform(int vcpus, int maxVcpus, List<VirtioSlot> virtio, int eventGsi, boolean legacy) {
+        this(vcpus, maxVcpus, virtio, eventGsi, legacy, null);
+    }
 
-AcpiHotplug.Cpu cpu(int index) { return hotplug == null ? new AcpiHotplug.Cpu(index, 0, index < vcpus) : hotplug.cpus().get(index); }
+    AcpiHotplug.Cpu cpu(int index) {
+        return hotplug == null
+                ? new AcpiHotplug.Cpu(index, 0, index < vcpus)
+                : hotplug.cpus().get(index);
+    }
 
-/** Returns whether a device shares its interrupt with another, or may do so later. */
-boolean sharesInterrupt(VirtioSlot slot) { return hotplug != null || virtio.stream().filter(other -> other.gsi() == slot.gsi()).count() > 1; }
+    /** Returns whether a device shares its interrupt with another, or may do so later. */
+    boolean sharesInterrupt(VirtioSlot slot) {
+        return hotplug != null
+                || virtio.stream().filter(other -> other.gsi() == slot.gsi()).count() > 1;
+    }
 }

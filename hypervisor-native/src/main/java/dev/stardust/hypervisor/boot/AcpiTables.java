@@ -81,18 +81,21 @@ public final class AcpiTables {
         int madtAt = fadtAt + padded(fadt.length);
         byte[] madt = madt(platform);
         int sratAt = madtAt + padded(madt.length);
-boolean numa = platform.hotplug() != null && platform.hotplug().hasSeveralNodes();
-byte[] srat = numa ? table("SRAT", Srat.REVISION, Srat.content(platform.hotplug())) : new byte[0];
-int xsdtAt = sratAt + padded(srat.length);
-byte[] xsdt = xsdt(base, numa ? List.of(fadtAt, madtAt, sratAt) : List.of(fadtAt, madtAt));
+        boolean numa = platform.hotplug() != null && platform.hotplug().hasSeveralNodes();
+        byte[] srat = numa ? table("SRAT", Srat.REVISION, Srat.content(platform.hotplug())) : new byte[0];
+        int xsdtAt = sratAt + padded(srat.length);
+        byte[] xsdt = xsdt(base, numa ? List.of(fadtAt, madtAt, sratAt) : List.of(fadtAt, madtAt));
         ByteBuffer tables = ByteBuffer.allocate(xsdtAt + padded(xsdt.length));
         tables.put(0, facs)
                 .put(dsdtAt, dsdt)
                 .put(fadtAt, fadt)
-                .put(madtAt, madt).put(sratAt, srat)
+                .put(madtAt, madt)
+                .put(sratAt, srat)
                 .put(xsdtAt, xsdt);
         List<AcpiImage.Pointer> pointers = new ArrayList<>(Fadt.pointers(platform, fadtAt));
-        for (int at = HEADER_SIZE; at < xsdt.length; at += Long.BYTES) { pointers.add(new AcpiImage.Pointer(xsdtAt + at, Long.BYTES)); }
+        for (int at = HEADER_SIZE; at < xsdt.length; at += Long.BYTES) {
+            pointers.add(new AcpiImage.Pointer(xsdtAt + at, Long.BYTES));
+        }
         return new AcpiImage(
                 tables.array(),
                 rsdp(base + xsdtAt),
@@ -116,15 +119,27 @@ byte[] xsdt = xsdt(base, numa ? List.of(fadtAt, madtAt, sratAt) : List.of(fadtAt
     private static byte[] xsdt(long base, List<Integer> offsets) {
         ByteBuffer out = ByteBuffer.allocate(offsets.size() * Long.BYTES).order(ByteOrder.LITTLE_ENDIAN);
         offsets.forEach(offset -> out.putLong(base + offset));
-return table("XSDT", 1, out.array()); }
+        return table("XSDT", 1, out.array());
+    }
 
-/** Returns a table that adds to the definitions of the DSDT. */
-static byte[] ssdt(byte[] definitions) { return table("SSDT", DSDT_REVISION, definitions); }
+    /** Returns a table that adds to the definitions of the DSDT. */
+    static byte[] ssdt(byte[] definitions) {
+        return table("SSDT", DSDT_REVISION, definitions);
+    }
 
-/** Returns a vCPU's entry in the MADT. */
-static byte[] localApic(int index, int apicId, boolean present) {
-return new byte[] {LOCAL_APIC, LOCAL_APIC_SIZE, (byte) index, (byte) apicId, (byte) (present ? ENABLED : ONLINE_CAPABLE), 0, 0, 0};
-}
+    /** Returns a vCPU's entry in the MADT. */
+    static byte[] localApic(int index, int apicId, boolean present) {
+        return new byte[] {
+            LOCAL_APIC,
+            LOCAL_APIC_SIZE,
+            (byte) index,
+            (byte) apicId,
+            (byte) (present ? ENABLED : ONLINE_CAPABLE),
+            0,
+            0,
+            0
+        };
+    }
 
     /** Neither our firmware nor our guests use the FACS, but ACPI requires it with fixed hardware. */
     private static byte[] facs() {
@@ -141,8 +156,9 @@ return new byte[] {LOCAL_APIC, LOCAL_APIC_SIZE, (byte) index, (byte) apicId, (by
         ByteBuffer out = ByteBuffer.allocate(size).order(ByteOrder.LITTLE_ENDIAN);
         out.putInt(LOCAL_APIC_ADDRESS).putInt(platform.legacy() ? PCAT_COMPATIBLE : 0);
         for (int id = 0; id < apics; id++) {
-            out.put(localApic(id, platform.cpu(id).apicId(), platform.cpu(id).present())); }
-int ioApicId = platform.cpu(apics - 1).apicId() + 1;
+            out.put(localApic(id, platform.cpu(id).apicId(), platform.cpu(id).present()));
+        }
+        int ioApicId = platform.cpu(apics - 1).apicId() + 1;
         out.put((byte) IO_APIC).put((byte) IO_APIC_SIZE).put((byte) ioApicId).put((byte) 0);
         out.putInt(IO_APIC_ADDRESS).putInt(0);
         out.put((byte) LOCAL_APIC_NMI).put((byte) LOCAL_APIC_NMI_SIZE).put((byte) ALL_PROCESSORS);

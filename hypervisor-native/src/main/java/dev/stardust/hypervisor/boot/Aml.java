@@ -1,10 +1,10 @@
 package dev.stardust.hypervisor.boot;
 
-import java.util.Arrays;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 
 /**
  * Encodes the subset of ACPI Machine Language (AML) that our tables use (ACPI specification 6.5, chapter 20; resource
@@ -33,15 +33,15 @@ final class Aml {
     private static final int DEVICE = 0x82;
     private static final int NOTIFY = 0x86;
     private static final int IF = 0xa0;
-private static final int RETURN = 0xa4;
-private static final int LOAD = 0x20;
-private static final int LOCAL_0 = 0x60;
-private static final int STORE = 0x70;
-private static final int XOR = 0x7f;
+    private static final int RETURN = 0xa4;
+    private static final int LOAD = 0x20;
+    private static final int LOCAL_0 = 0x60;
+    private static final int STORE = 0x70;
+    private static final int XOR = 0x7f;
 
     private static final int SYSTEM_IO = 1;
     private static final int FIELD_BYTE_ACCESS = 1;
-private static final int FIELD_DWORD_ACCESS = 3;
+    private static final int FIELD_DWORD_ACCESS = 3;
     private static final int METHOD_SERIALIZED = 8;
     private static final int NO_TARGET = 0;
 
@@ -51,7 +51,7 @@ private static final int FIELD_DWORD_ACCESS = 3;
     private static final int DECODE_16 = 1;
     private static final int EXTENDED_INTERRUPT = 0x89;
     private static final int CONSUMER_EDGE_HIGH_EXCLUSIVE = 3;
-private static final int SHARED = 8;
+    private static final int SHARED = 8;
     private static final int END_TAG = 0x79;
 
     private static final int SEGMENT = 4;
@@ -159,23 +159,35 @@ private static final int SHARED = 8;
     }
 
     /** Divides a region into 32-bit fields. */
-static byte[] dwordFields(String region, String... fields) {
-byte[][] units = Arrays.stream(fields).map(field -> concat(path(field), bytes(Integer.SIZE))).toArray(byte[][]::new);
-return concat(bytes(EXTENDED, FIELD), sized(path(region), bytes(FIELD_DWORD_ACCESS), concat(units)));
-}
+    static byte[] dwordFields(String region, String... fields) {
+        byte[][] units = Arrays.stream(fields)
+                .map(field -> concat(path(field), bytes(Integer.SIZE)))
+                .toArray(byte[][]::new);
+        return concat(bytes(EXTENDED, FIELD), sized(path(region), bytes(FIELD_DWORD_ACCESS), concat(units)));
+    }
 
-static byte[] local(int index) { return bytes(LOCAL_0 + index); }
+    static byte[] local(int index) {
+        return bytes(LOCAL_0 + index);
+    }
 
-static byte[] store(byte[] value, byte[] target) { return concat(bytes(STORE), value, target); }
+    static byte[] store(byte[] value, byte[] target) {
+        return concat(bytes(STORE), value, target);
+    }
 
-static byte[] returns(byte[] value) { return concat(bytes(RETURN), value); }
+    static byte[] returns(byte[] value) {
+        return concat(bytes(RETURN), value);
+    }
 
-/** Loads the table in a named buffer. */
-static byte[] load(String buffer, byte[] result) { return concat(bytes(EXTENDED, LOAD), path(buffer), result); }
+    /** Loads the table in a named buffer. */
+    static byte[] load(String buffer, byte[] result) {
+        return concat(bytes(EXTENDED, LOAD), path(buffer), result);
+    }
 
-static byte[] xor(byte[] left, byte[] right) { return concat(bytes(XOR), left, right, bytes(NO_TARGET)); }
+    static byte[] xor(byte[] left, byte[] right) {
+        return concat(bytes(XOR), left, right, bytes(NO_TARGET));
+    }
 
-static byte[] and(byte[] left, byte[] right) {
+    static byte[] and(byte[] left, byte[] right) {
         return concat(bytes(AND), left, right, bytes(NO_TARGET));
     }
 
@@ -190,9 +202,10 @@ static byte[] and(byte[] left, byte[] right) {
 
     /** A buffer of resource descriptors. */
     static byte[] resources(byte[]... descriptors) {
-        return buffer(concat(concat(descriptors), bytes(END_TAG, 0))); }
+        return buffer(concat(concat(descriptors), bytes(END_TAG, 0)));
+    }
 
-static byte[] buffer(byte[] content) {
+    static byte[] buffer(byte[] content) {
         return concat(bytes(BUFFER), sized(integer(content.length), content));
     }
 
@@ -218,9 +231,11 @@ static byte[] buffer(byte[] content) {
     }
 
     /** An interrupt that is edge-triggered, active high and not shared. */
-    static byte[] edgeInterrupt(int gsi) { return edgeInterrupt(gsi, false); }
+    static byte[] edgeInterrupt(int gsi) {
+        return edgeInterrupt(gsi, false);
+    }
 
-static byte[] edgeInterrupt(int gsi, boolean shared) {
+    static byte[] edgeInterrupt(int gsi, boolean shared) {
         return littleEndian(9)
                 .put((byte) EXTENDED_INTERRUPT)
                 .putShort((short) 6)

@@ -1,7 +1,5 @@
 package dev.stardust.hypervisor.boot;
 
-import static dev.stardust.hypervisor.boot.Aml.local;
-import static dev.stardust.hypervisor.boot.Aml.store;
 import static dev.stardust.hypervisor.boot.Aml.and;
 import static dev.stardust.hypervisor.boot.Aml.byteField;
 import static dev.stardust.hypervisor.boot.Aml.concat;
@@ -9,6 +7,7 @@ import static dev.stardust.hypervisor.boot.Aml.device;
 import static dev.stardust.hypervisor.boot.Aml.edgeInterrupt;
 import static dev.stardust.hypervisor.boot.Aml.eisaId;
 import static dev.stardust.hypervisor.boot.Aml.integer;
+import static dev.stardust.hypervisor.boot.Aml.local;
 import static dev.stardust.hypervisor.boot.Aml.memory32;
 import static dev.stardust.hypervisor.boot.Aml.method;
 import static dev.stardust.hypervisor.boot.Aml.name;
@@ -19,6 +18,7 @@ import static dev.stardust.hypervisor.boot.Aml.portRegion;
 import static dev.stardust.hypervisor.boot.Aml.ports;
 import static dev.stardust.hypervisor.boot.Aml.resources;
 import static dev.stardust.hypervisor.boot.Aml.scope;
+import static dev.stardust.hypervisor.boot.Aml.store;
 import static dev.stardust.hypervisor.boot.Aml.string;
 import static dev.stardust.hypervisor.boot.Aml.when;
 
@@ -46,11 +46,15 @@ final class Dsdt {
         List<byte[]> devices = new ArrayList<>(List.of(serial(), powerButton(), events(platform), panic()));
         for (int i = 0; i < platform.virtio().size(); i++) {
             VirtioSlot slot = platform.virtio().get(i);
-devices.add(virtio(i, slot, platform.sharesInterrupt(slot)));
+            devices.add(virtio(i, slot, platform.sharesInterrupt(slot)));
         }
-        if (platform.hotplug() == null) { for (int i = 0; i < platform.maxVcpus(); i++) {
-            devices.add(processor(i, i < platform.vcpus() ? PRESENT : ABSENT));
-        } } else { devices.add(HotplugAml.of(platform.hotplug(), platform.virtio().size())); }
+        if (platform.hotplug() == null) {
+            for (int i = 0; i < platform.maxVcpus(); i++) {
+                devices.add(processor(i, i < platform.vcpus() ? PRESENT : ABSENT));
+            }
+        } else {
+            devices.add(HotplugAml.of(platform.hotplug(), platform.virtio().size()));
+        }
         return concat(scope("\\_SB", devices.toArray(byte[][]::new)), powerOff());
     }
 
@@ -68,7 +72,12 @@ devices.add(virtio(i, slot, platform.sharesInterrupt(slot)));
 
     /** The generic event device. Its interrupt makes the guest read the pending events from the power controller. */
     private static byte[] events(AcpiPlatform platform) {
-byte[] handler = platform.hotplug() == null ? onPowerButton(path("EVNT")) : concat(store(path("EVNT"), local(0)), onPowerButton(local(0)), when(and(local(0), integer(PowerController.HOTPLUG)), path(HotplugAml.SCAN)));
+        byte[] handler = platform.hotplug() == null
+                ? onPowerButton(path("EVNT"))
+                : concat(
+                        store(path("EVNT"), local(0)),
+                        onPowerButton(local(0)),
+                        when(and(local(0), integer(PowerController.HOTPLUG)), path(HotplugAml.SCAN)));
         return device(
                 "GED",
                 name("_HID", string("ACPI0013")),
@@ -76,9 +85,12 @@ byte[] handler = platform.hotplug() == null ? onPowerButton(path("EVNT")) : conc
                 name("_CRS", resources(edgeInterrupt(platform.eventGsi()))),
                 portRegion("EREG", PowerController.BASE + PowerController.EVENTS, 1),
                 byteField("EREG", "EVNT"),
-                method("_EVT", 1, handler)); }
+                method("_EVT", 1, handler));
+    }
 
-private static byte[] onPowerButton(byte[] events) { return when(and(events, integer(PowerController.POWER_BUTTON)), notifyDevice(POWER_BUTTON, NOTIFY_PRESSED)); }
+    private static byte[] onPowerButton(byte[] events) {
+        return when(and(events, integer(PowerController.POWER_BUTTON)), notifyDevice(POWER_BUTTON, NOTIFY_PRESSED));
+    }
 
     private static byte[] panic() {
         return device(
@@ -94,7 +106,11 @@ private static byte[] onPowerButton(byte[] events) { return when(and(events, int
                 name("_HID", string("LNRO0005")),
                 name("_UID", integer(index)),
                 name("_CCA", integer(1)),
-                name("_CRS", resources(memory32(slot.address(), slot.sizeBytes()), edgeInterrupt(slot.gsi(), sharesInterrupt))));
+                name(
+                        "_CRS",
+                        resources(
+                                memory32(slot.address(), slot.sizeBytes()),
+                                edgeInterrupt(slot.gsi(), sharesInterrupt))));
     }
 
     private static byte[] processor(int id, int status) {

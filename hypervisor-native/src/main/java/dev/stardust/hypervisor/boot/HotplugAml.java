@@ -1,10 +1,5 @@
 package dev.stardust.hypervisor.boot;
 
-import java.util.ArrayList;
-import dev.stardust.hypervisor.platform.HotplugController;
-import java.util.stream.IntStream;
-import java.util.List;
-import java.util.Locale;
 import static dev.stardust.hypervisor.boot.Aml.and;
 import static dev.stardust.hypervisor.boot.Aml.buffer;
 import static dev.stardust.hypervisor.boot.Aml.concat;
@@ -24,6 +19,12 @@ import static dev.stardust.hypervisor.boot.Aml.store;
 import static dev.stardust.hypervisor.boot.Aml.string;
 import static dev.stardust.hypervisor.boot.Aml.when;
 import static dev.stardust.hypervisor.boot.Aml.xor;
+
+import dev.stardust.hypervisor.platform.HotplugController;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.IntStream;
 
 /**
  * Generates the part of the DSDT that drives the {@link HotplugController}.
@@ -51,13 +52,22 @@ final class HotplugAml {
     /** Returns the definitions for the system bus, which already has {@code bootDevices} virtio devices. */
     static byte[] of(AcpiHotplug hotplug, int bootDevices) {
         int cpus = hotplug.cpus().size();
-        long free = hotplug.freeSlots().keySet().stream().mapToLong(slot -> 1L << slot).sum();
+        long free = hotplug.freeSlots().keySet().stream()
+                .mapToLong(slot -> 1L << slot)
+                .sum();
         return concat(
                 portRegion(REGION, HotplugController.BASE, HotplugController.PORTS),
                 dwordFields(REGION, SLOTS, CPUS, INSERTED, EJECT),
                 name(UNDEFINED, integer(free)),
-                concat(IntStream.range(0, cpus).mapToObj(cpu -> processor(hotplug, cpu)).toArray(byte[][]::new)),
-                method(SCAN, 0, notifyCpus(cpus, INSERTED, DEVICE_CHECK), notifyCpus(cpus, EJECT, EJECT_REQUEST), defineSlots(hotplug, bootDevices)));
+                concat(IntStream.range(0, cpus)
+                        .mapToObj(cpu -> processor(hotplug, cpu))
+                        .toArray(byte[][]::new)),
+                method(
+                        SCAN,
+                        0,
+                        notifyCpus(cpus, INSERTED, DEVICE_CHECK),
+                        notifyCpus(cpus, EJECT, EJECT_REQUEST),
+                        defineSlots(hotplug, bootDevices)));
     }
 
     private static byte[] processor(AcpiHotplug hotplug, int index) {
@@ -68,14 +78,20 @@ final class HotplugAml {
         }
         if (index > 0) {
             terms.add(name("_MAT", buffer(AcpiTables.localApic(index, cpu.apicId(), true))));
-            terms.add(method("_STA", 0, when(and(path(CPUS), bit(index)), returns(integer(Dsdt.PRESENT))), returns(integer(Dsdt.ABSENT))));
+            terms.add(method(
+                    "_STA",
+                    0,
+                    when(and(path(CPUS), bit(index)), returns(integer(Dsdt.PRESENT))),
+                    returns(integer(Dsdt.ABSENT))));
             terms.add(method("_EJ0", 1, store(bit(index), path(EJECT))));
         }
         return device(numbered('C', index), terms.toArray(byte[][]::new));
     }
 
     private static byte[] notifyCpus(int cpus, String register, int notification) {
-        byte[][] each = IntStream.range(1, cpus).mapToObj(cpu -> when(and(local(0), bit(cpu)), notifyDevice(numbered('C', cpu), notification))).toArray(byte[][]::new);
+        byte[][] each = IntStream.range(1, cpus)
+                .mapToObj(cpu -> when(and(local(0), bit(cpu)), notifyDevice(numbered('C', cpu), notification)))
+                .toArray(byte[][]::new);
         return concat(store(path(register), local(0)), when(local(0), each));
     }
 
@@ -90,7 +106,11 @@ final class HotplugAml {
         return concat(store(and(path(SLOTS), path(UNDEFINED)), local(0)), when(local(0), terms.toArray(byte[][]::new)));
     }
 
-    private static byte[] bit(int index) { return integer(1L << index); }
+    private static byte[] bit(int index) {
+        return integer(1L << index);
+    }
 
-    private static String numbered(char prefix, int index) { return String.format(Locale.ROOT, "%c%03X", prefix, index); }
+    private static String numbered(char prefix, int index) {
+        return String.format(Locale.ROOT, "%c%03X", prefix, index);
+    }
 }

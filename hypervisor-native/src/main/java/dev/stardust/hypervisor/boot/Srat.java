@@ -2,6 +2,7 @@ package dev.stardust.hypervisor.boot;
 
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+
 /**
  * Generates the content of the ACPI table that assigns vCPUs and RAM to NUMA nodes (ACPI specification 6.5, 5.2.16). The virtio-mem regions are omitted: their devices report the node, and a range above 4 GiB would make Linux reserve 64 MiB for bounce buffers.
  */
@@ -18,7 +19,8 @@ final class Srat {
     private Srat() {}
 
     static byte[] content(AcpiHotplug hotplug) {
-        ByteBuffer out = ByteBuffer.allocate(PREFIX_SIZE + hotplug.cpus().size() * PROCESSOR_SIZE + MEMORY_SIZE).order(ByteOrder.LITTLE_ENDIAN);
+        ByteBuffer out = ByteBuffer.allocate(PREFIX_SIZE + hotplug.cpus().size() * PROCESSOR_SIZE + MEMORY_SIZE)
+                .order(ByteOrder.LITTLE_ENDIAN);
         out.putInt(1).putLong(0); // Reserved, with these values.
         for (AcpiHotplug.Cpu cpu : hotplug.cpus()) {
             out.put(PROCESSOR).put(PROCESSOR_SIZE).put((byte) cpu.node()).put((byte) cpu.apicId());

@@ -16,7 +16,7 @@ public final class KvmVm extends KvmFd {
     private static final int READ_ONLY = 2;
     private static final int PIT_WITH_PORT_61 = 1;
     private static final int DATAMATCH = 1;
-private static final int DEASSIGN = 4;
+    private static final int DEASSIGN = 4;
 
     private final int runSize;
     private final int[] msrIndices;
@@ -113,12 +113,16 @@ private static final int DEASSIGN = 4;
      * @param length the size of the write in bytes
      * @param value the value to match
      */
-    public void addIoeventfd(int eventFd, long address, int length, long value) { ioeventfd(eventFd, address, length, value, DATAMATCH); }
+    public void addIoeventfd(int eventFd, long address, int length, long value) {
+        ioeventfd(eventFd, address, length, value, DATAMATCH);
+    }
 
-/** Undoes {@link #addIoeventfd}. Unlike an irqfd, an ioeventfd stays registered when it is closed. */
-public void removeIoeventfd(int eventFd, long address, int length, long value) { ioeventfd(eventFd, address, length, value, DATAMATCH | DEASSIGN); }
+    /** Undoes {@link #addIoeventfd}. Unlike an irqfd, an ioeventfd stays registered when it is closed. */
+    public void removeIoeventfd(int eventFd, long address, int length, long value) {
+        ioeventfd(eventFd, address, length, value, DATAMATCH | DEASSIGN);
+    }
 
-private void ioeventfd(int eventFd, long address, int length, long value, int flags) {
+    private void ioeventfd(int eventFd, long address, int length, long value, int flags) {
         UnsafeBuffer ioeventfd = struct(KvmStructs.KvmIoeventfd.SIZE);
         ioeventfd.putLong(KvmStructs.KvmIoeventfd.DATAMATCH, value);
         ioeventfd.putLong(KvmStructs.KvmIoeventfd.ADDR, address);

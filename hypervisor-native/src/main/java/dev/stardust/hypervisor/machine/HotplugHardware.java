@@ -1,16 +1,17 @@
 package dev.stardust.hypervisor.machine;
 
+import static dev.stardust.hypervisor.machine.MachineException.require;
+
 import dev.stardust.hypervisor.boot.AcpiHotplug;
-import java.util.HashMap;
-import dev.stardust.hypervisor.platform.HotplugController;
-import java.util.stream.IntStream;
 import dev.stardust.hypervisor.kvm.KvmVcpu;
+import dev.stardust.hypervisor.memory.MemoryRegion;
+import dev.stardust.hypervisor.platform.HotplugController;
+import dev.stardust.hypervisor.platform.PowerController;
+import dev.stardust.hypervisor.virtio.mem.MemoryDevice;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import dev.stardust.hypervisor.virtio.mem.MemoryDevice;
-import dev.stardust.hypervisor.memory.MemoryRegion;
-import dev.stardust.hypervisor.platform.PowerController;
-import static dev.stardust.hypervisor.machine.MachineException.require;
+import java.util.stream.IntStream;
 
 /** The state and the single steps of hotplug for a machine with a layout. No step waits for the guest. */
 final class HotplugHardware {
@@ -29,13 +30,16 @@ final class HotplugHardware {
     private final HotplugMemory memory;
 
     /** Attaches the layout's virtio-mem devices. Its other devices must already be attached. */
-    HotplugHardware(MachineSpec spec, MachineCore core, VcpuThreads threads, MachineDevices devices, PowerController power) {
+    HotplugHardware(
+            MachineSpec spec, MachineCore core, VcpuThreads threads, MachineDevices devices, PowerController power) {
         this.spec = spec;
         this.core = core;
         this.threads = threads;
         this.devices = devices;
         layout = spec.layout();
-        memory = layout.headroomMib() == 0 ? null : new HotplugMemory(core.memory().plugged(), core.slots(), threads);
+        memory = layout.headroomMib() == 0
+                ? null
+                : new HotplugMemory(core.memory().plugged(), core.slots(), threads);
         for (int node = 0; node < layout.sockets(); node++) {
             Integer slot = layout.slots().get(MachineLayout.memoryDevice(node));
             if (slot != null) {
@@ -43,20 +47,31 @@ final class HotplugHardware {
             }
             requestMemory(node, layout.addedMib().get(node));
         }
-        List<Integer> slots = layout.slots().keySet().stream().map(devices::slotOf).toList();
+        List<Integer> slots =
+                layout.slots().keySet().stream().map(devices::slotOf).toList();
         controller = new HotplugController(mask(layout.cpus()), mask(slots), power::signalHotplug);
     }
 
-    private static int mask(List<Integer> bits) { return bits.stream().mapToInt(bit -> 1 << bit).sum(); }
+    private static int mask(List<Integer> bits) {
+        return bits.stream().mapToInt(bit -> 1 << bit).sum();
+    }
 
-    HotplugController controller() { return controller; }
+    HotplugController controller() {
+        return controller;
+    }
 
-    MachineDevices devices() { return devices; }
+    MachineDevices devices() {
+        return devices;
+    }
 
     AcpiHotplug acpi() {
-        List<AcpiHotplug.Cpu> cpus = IntStream.range(0, layout.maxCpus()).mapToObj(cpu -> new AcpiHotplug.Cpu(layout.apicId(cpu), cpu / layout.coresPerSocket(), controller.hasCpu(cpu))).toList();
+        List<AcpiHotplug.Cpu> cpus = IntStream.range(0, layout.maxCpus())
+                .mapToObj(cpu ->
+                        new AcpiHotplug.Cpu(layout.apicId(cpu), cpu / layout.coresPerSocket(), controller.hasCpu(cpu)))
+                .toList();
         List<MemoryRegion> ram = core.memory().regions();
-        return new AcpiHotplug(cpus, devices.freeSlots(), ram.get(ram.size() - 1).end());
+        return new AcpiHotplug(
+                cpus, devices.freeSlots(), ram.get(ram.size() - 1).end());
     }
 
     /** Adds a parked vCPU. */
@@ -90,8 +105,15 @@ final class HotplugHardware {
     }
 
     void plugMemoryDevice(int node, int slot) {
-        require(memory != null && node >= 0 && node < layout.sockets(), "it has no memory headroom on NUMA node " + node);
-        MemoryDevice device = new MemoryDevice(core.memory(), memory, node, layout.regionAddress(spec.memoryMib(), node), (long) layout.headroomMib() << 20);
+        require(
+                memory != null && node >= 0 && node < layout.sockets(),
+                "it has no memory headroom on NUMA node " + node);
+        MemoryDevice device = new MemoryDevice(
+                core.memory(),
+                memory,
+                node,
+                layout.regionAddress(spec.memoryMib(), node),
+                (long) layout.headroomMib() << 20);
         devices.plug(slot, new DevicePart(MachineLayout.memoryDevice(node), device));
         memoryDevices.put(node, device);
     }
@@ -110,7 +132,9 @@ final class HotplugHardware {
 
     boolean removeIfReleased(String key) {
         int slot = devices.slotOf(key);
-        require(slot < MachineLayout.SLOTS && !(devices.withKey(key) instanceof MemoryDevice), "the device is not removable");
+        require(
+                slot < MachineLayout.SLOTS && !(devices.withKey(key) instanceof MemoryDevice),
+                "the device is not removable");
         boolean removed = devices.unplugIfReleased(key);
         if (removed) {
             controller.removeSlot(slot);
@@ -119,7 +143,13 @@ final class HotplugHardware {
     }
 
     private HotplugState state(int insertedCpus) {
-        return new HotplugState(layout.maxCpus(), layout.sockets(), layout.headroomMib(), controller.cpus(), controller.slots(), insertedCpus);
+        return new HotplugState(
+                layout.maxCpus(),
+                layout.sockets(),
+                layout.headroomMib(),
+                controller.cpus(),
+                controller.slots(),
+                insertedCpus);
     }
 
     void save(StateWriter out) {
@@ -134,7 +164,8 @@ final class HotplugHardware {
         HotplugState saved = HotplugState.read(in.bytes(StateSection.HOTPLUG, 0));
         HotplugState own = state(saved.insertedCpus());
         if (!saved.equals(own)) {
-            throw new MachineException("the saved machine state is for a machine with " + saved + ", but this machine has " + own);
+            throw new MachineException(
+                    "the saved machine state is for a machine with " + saved + ", but this machine has " + own);
         }
         controller.offerCpus(saved.insertedCpus());
         if (memory != null) {

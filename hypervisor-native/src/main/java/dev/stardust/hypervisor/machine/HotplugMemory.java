@@ -1,10 +1,11 @@
 package dev.stardust.hypervisor.machine;
 
+import static dev.stardust.hypervisor.memory.PluggedBlocks.BLOCK_BYTES;
+
+import dev.stardust.hypervisor.memory.PluggedBlocks;
+import dev.stardust.hypervisor.virtio.mem.MemoryMapper;
 import java.util.Arrays;
 import java.util.BitSet;
-import dev.stardust.hypervisor.virtio.mem.MemoryMapper;
-import dev.stardust.hypervisor.memory.PluggedBlocks;
-import static dev.stardust.hypervisor.memory.PluggedBlocks.BLOCK_BYTES;
 
 /** Maps the plugged blocks of a machine's virtio-mem regions into the guest, and saves which blocks they are. */
 final class HotplugMemory implements MemoryMapper {
@@ -42,13 +43,17 @@ final class HotplugMemory implements MemoryMapper {
 
     void restore(StateReader in) {
         byte[] saved = in.bytes(StateSection.PLUGGED_MEMORY, 0);
-        MachineException.require(saved.length == blocks / Byte.SIZE, "the saved machine state is damaged: its bitmap of plugged memory has the wrong size");
+        MachineException.require(
+                saved.length == blocks / Byte.SIZE,
+                "the saved machine state is damaged: its bitmap of plugged memory has the wrong size");
         BitSet bits = BitSet.valueOf(saved);
         for (int first = bits.nextSetBit(0); first >= 0; ) {
             int end = bits.nextClearBit(first);
             long address = start + first * BLOCK_BYTES;
             long bytes = (end - first) * BLOCK_BYTES;
-            MachineException.require(map(address, bytes), "the saved machine state is damaged: it has too many ranges of plugged memory");
+            MachineException.require(
+                    map(address, bytes),
+                    "the saved machine state is damaged: it has too many ranges of plugged memory");
             plugged.set(address, bytes, true);
             first = bits.nextSetBit(end);
         }

@@ -1,8 +1,9 @@
 package dev.stardust.hypervisor.machine;
 
-import java.util.BitSet;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.BitSet;
+
 /**
  * The hotplug section of a saved state. The last three values are bit masks.
  *
@@ -17,12 +18,21 @@ record HotplugState(int maxCpus, int sockets, int headroomMib, int cpus, int slo
     }
 
     byte[] toBytes() {
-        return ByteBuffer.allocate(SIZE).order(ByteOrder.LITTLE_ENDIAN).putInt(maxCpus).putInt(sockets).putInt(headroomMib).putInt(cpus).putInt(slots).putInt(insertedCpus).array();
+        return ByteBuffer.allocate(SIZE)
+                .order(ByteOrder.LITTLE_ENDIAN)
+                .putInt(maxCpus)
+                .putInt(sockets)
+                .putInt(headroomMib)
+                .putInt(cpus)
+                .putInt(slots)
+                .putInt(insertedCpus)
+                .array();
     }
 
     @Override
     public String toString() {
-        return "vCPUs " + bits(cpus) + " of " + maxCpus + ", " + sockets + " sockets with " + headroomMib + " MiB of headroom each, and devices in slots " + bits(slots);
+        return "vCPUs " + bits(cpus) + " of " + maxCpus + ", " + sockets + " sockets with " + headroomMib
+                + " MiB of headroom each, and devices in slots " + bits(slots);
     }
 
     private static BitSet bits(int mask) {

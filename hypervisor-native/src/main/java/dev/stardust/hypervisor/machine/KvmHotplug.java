@@ -4,9 +4,10 @@ import dev.stardust.hypervisor.virtio.balloon.BalloonDevice;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.hypervisor.virtio.blk.BlockDevice;
 import java.time.Duration;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
-import java.util.concurrent.TimeUnit;
+
 /** Hotplug for a {@link KvmMachine}. Other operations on the machine continue while a removal waits for the guest. */
 final class KvmHotplug implements Hotplug<DevicePart> {
     private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(5);
@@ -58,7 +59,10 @@ final class KvmHotplug implements Hotplug<DevicePart> {
     @Override
     public int balloonMib() {
         return life.operate("read the balloon size of", () -> hardware.devices().all().stream()
-                .mapToInt(device -> device instanceof BalloonDevice balloon ? (int) (balloon.status().actualBytes() >> 20) : 0).sum());
+                .mapToInt(device -> device instanceof BalloonDevice balloon
+                        ? (int) (balloon.status().actualBytes() >> 20)
+                        : 0)
+                .sum());
     }
 
     @Override
@@ -98,7 +102,8 @@ final class KvmHotplug implements Hotplug<DevicePart> {
     private boolean await(String what, Duration timeout, Supplier<Boolean> done) {
         long startNs = System.nanoTime();
         while (!life.operate(what, done)) {
-            if (System.nanoTime() - startNs >= timeout.toNanos() || Thread.currentThread().isInterrupted()) {
+            if (System.nanoTime() - startNs >= timeout.toNanos()
+                    || Thread.currentThread().isInterrupted()) {
                 return false;
             }
             LockSupport.parkNanos(POLL_NS);

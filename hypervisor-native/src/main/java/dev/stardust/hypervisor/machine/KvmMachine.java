@@ -176,13 +176,15 @@ public final class KvmMachine implements ExtensibleMachine {
     }
 
     /**
- * Returns the operations that change this machine's hardware.
- *
- * @throws MachineException if the machine's spec has no layout
- */
-public Hotplug<DevicePart> hotplug() { return new KvmHotplug(life, hardware.hotplug(), this::resumeVcpus); }
+     * Returns the operations that change this machine's hardware.
+     *
+     * @throws MachineException if the machine's spec has no layout
+     */
+    public Hotplug<DevicePart> hotplug() {
+        return new KvmHotplug(life, hardware.hotplug(), this::resumeVcpus);
+    }
 
-/** Adds a block to the guest's address space, also while it runs. On success the machine owns the block. */
+    /** Adds a block to the guest's address space, also while it runs. On success the machine owns the block. */
     public void addMemory(MemoryBlock block) {
         life.operate("add memory to", () -> hardware.addMemory(block));
     }
@@ -233,9 +235,11 @@ public Hotplug<DevicePart> hotplug() { return new KvmHotplug(life, hardware.hotp
     }
 
     private void run() {
-        hardware.prepareToRun(); resumeVcpus(); }
+        hardware.prepareToRun();
+        resumeVcpus();
+    }
 
-private void resumeVcpus() {
+    private void resumeVcpus() {
         vcpus.resume();
         if (!life.running()) {
             vcpus.askToPark(); // The guest stopped on one vCPU before all vCPUs had been resumed.

@@ -1,9 +1,5 @@
 package dev.stardust.hypervisor.machine;
 
-import java.util.Collections;
-import java.util.stream.IntStream;
-import java.util.List;
-import java.util.Map;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.kvm.KvmSystem;
 import dev.stardust.hypervisor.kvm.KvmVm;
@@ -11,6 +7,10 @@ import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.memory.MemoryLayout;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
 
 /**
  * The part of a machine that does not depend on its name, kernel or devices: RAM, the KVM VM, its interrupt chips and
@@ -27,17 +27,24 @@ final class MachineCore implements AutoCloseable {
      *
      * @param base the file with the initial RAM content, or null for zeroed RAM
      * @param layout the vCPUs and the headroom, without devices or added memory
-*/
-record Shape(int memoryMib, Path base, MachineLayout layout, CpuTemplate cpu) {
-Shape(int memoryMib, Path base, int vcpus, CpuTemplate cpu) {
-this(memoryMib, base, new MachineLayout(vcpus, IntStream.range(0, vcpus).boxed().toList(), 0, List.of(0), Map.of()), cpu);
-}
+     */
+    record Shape(int memoryMib, Path base, MachineLayout layout, CpuTemplate cpu) {
+        Shape(int memoryMib, Path base, int vcpus, CpuTemplate cpu) {
+            this(
+                    memoryMib,
+                    base,
+                    new MachineLayout(vcpus, IntStream.range(0, vcpus).boxed().toList(), 0, List.of(0), Map.of()),
+                    cpu);
+        }
 
         static Shape of(MachineSpec spec) {
             MachineLayout full = spec.layout();
-if (full == null) { return new Shape(spec.memoryMib(), spec.base(), spec.vcpus(), spec.cpu()); }
-MachineLayout bare = new MachineLayout(full.maxCpus(), full.cpus(), full.headroomMib(), Collections.nCopies(full.sockets(), 0), Map.of());
-return new Shape(spec.memoryMib(), spec.base(), bare, spec.cpu());
+            if (full == null) {
+                return new Shape(spec.memoryMib(), spec.base(), spec.vcpus(), spec.cpu());
+            }
+            MachineLayout bare = new MachineLayout(
+                    full.maxCpus(), full.cpus(), full.headroomMib(), Collections.nCopies(full.sockets(), 0), Map.of());
+            return new Shape(spec.memoryMib(), spec.base(), bare, spec.cpu());
         }
     }
 
@@ -58,7 +65,6 @@ return new Shape(spec.memoryMib(), spec.base(), bare, spec.cpu());
         slots = new MemorySlots(vm, memory);
         vm.createIrqchip();
         cpus = new MachineCpus(vm, shape.layout(), shape.cpu(), kvm.supportedCpuid());
-        
     }
 
     /**
@@ -77,7 +83,10 @@ return new Shape(spec.memoryMib(), spec.base(), bare, spec.cpu());
     }
 
     private static GuestMemory openMemory(Shape shape) {
-        MemoryLayout layout = MemoryLayout.of((long) shape.memoryMib() << 20).withHotplug(shape.layout().regionAddress(shape.memoryMib(), 0), (long) shape.layout().totalHeadroomMib() << 20);
+        MemoryLayout layout = MemoryLayout.of((long) shape.memoryMib() << 20)
+                .withHotplug(
+                        shape.layout().regionAddress(shape.memoryMib(), 0),
+                        (long) shape.layout().totalHeadroomMib() << 20);
         try {
             return shape.base() == null ? GuestMemory.create(layout) : GuestMemory.fromBase(shape.base(), layout);
         } catch (IOException e) {

@@ -1,9 +1,5 @@
 package dev.stardust.hypervisor.machine;
 
-import java.util.HashMap;
-import java.util.Map;
-import java.util.SortedMap;
-import java.util.TreeMap;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.kvm.Cpuid;
 import dev.stardust.hypervisor.kvm.KvmException;
@@ -13,8 +9,10 @@ import dev.stardust.hypervisor.kvm.KvmVcpu;
 import dev.stardust.hypervisor.kvm.KvmVm;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.util.ArrayList;
-import java.util.List;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import org.agrona.concurrent.UnsafeBuffer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -96,12 +94,12 @@ final class MachineCpus {
     /** Initializes a vCPU as firmware would. Its local APIC gets legacy interrupts on LINT0 and NMIs on LINT1. */
     private static void initAsFirmware(KvmVcpu vcpu) {
         UnsafeBuffer state = new UnsafeBuffer(ByteBuffer.allocateDirect(KvmLapicState.SIZE));
-        
-            vcpu.get(KvmIoctl.KVM_GET_LAPIC, state);
-            state.putInt(KvmLapicState.REGS + LVT_LINT0, DELIVER_EXTINT, ByteOrder.LITTLE_ENDIAN);
-            state.putInt(KvmLapicState.REGS + LVT_LINT1, DELIVER_NMI, ByteOrder.LITTLE_ENDIAN);
-            vcpu.set(KvmIoctl.KVM_SET_LAPIC, state);
-            vcpu.setFirmwareMsrs();
+
+        vcpu.get(KvmIoctl.KVM_GET_LAPIC, state);
+        state.putInt(KvmLapicState.REGS + LVT_LINT0, DELIVER_EXTINT, ByteOrder.LITTLE_ENDIAN);
+        state.putInt(KvmLapicState.REGS + LVT_LINT1, DELIVER_NMI, ByteOrder.LITTLE_ENDIAN);
+        vcpu.set(KvmIoctl.KVM_SET_LAPIC, state);
+        vcpu.setFirmwareMsrs();
     }
 
     /** Notifies the guest that it was paused. Call this before resuming a paused or restored machine. */
@@ -129,7 +127,8 @@ final class MachineCpus {
     }
 
     void restore(StateReader in) {
-        int khz = MachineStates.tscKhz(in); restoredTscKhz = khz;
+        int khz = MachineStates.tscKhz(in);
+        restoredTscKhz = khz;
         if (!vcpus.values().stream().allMatch(vcpu -> vcpu.keepTscKhz(khz))) {
             LOG.warn(
                     "this host cannot run the guest's time stamp counter (TSC) at its saved frequency of {}"

@@ -1,14 +1,7 @@
 package dev.stardust.hypervisor.machine;
 
-import dev.stardust.hypervisor.virtio.blk.BlockBackend;
-import dev.stardust.hypervisor.virtio.blk.BlockDevice;
-import dev.stardust.hypervisor.virtio.blk.BlockSettings;
-import java.io.IOException;
-import java.util.Map;
-import dev.stardust.hypervisor.virtio.MmioSlot;
-import java.util.SortedMap;
-import dev.stardust.hypervisor.virtio.blk.SpaceWatch;
-import java.util.TreeMap;
+import static dev.stardust.hypervisor.machine.MachineException.require;
+
 import dev.stardust.hypervisor.boot.AcpiPlatform.VirtioSlot;
 import dev.stardust.hypervisor.kvm.KvmVm;
 import dev.stardust.hypervisor.libc.EventFd;
@@ -17,16 +10,23 @@ import dev.stardust.hypervisor.platform.Bus;
 import dev.stardust.hypervisor.ratelimit.Rate;
 import dev.stardust.hypervisor.ratelimit.RateLimit;
 import dev.stardust.hypervisor.ratelimit.RateLimiter;
+import dev.stardust.hypervisor.virtio.MmioSlot;
 import dev.stardust.hypervisor.virtio.MmioTransport;
 import dev.stardust.hypervisor.virtio.QueueWorker;
 import dev.stardust.hypervisor.virtio.VirtioDevice;
+import dev.stardust.hypervisor.virtio.blk.BlockBackend;
+import dev.stardust.hypervisor.virtio.blk.BlockDevice;
+import dev.stardust.hypervisor.virtio.blk.BlockSettings;
+import dev.stardust.hypervisor.virtio.blk.SpaceWatch;
+import java.io.IOException;
 import java.util.ArrayList;
-import static dev.stardust.hypervisor.machine.MachineException.require;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import java.util.stream.IntStream;
-import org.agrona.DirectBuffer;
 
 /**
  * Attaches and manages a machine's virtio devices. Each device has a slot with a fixed MMIO address and interrupt.
@@ -63,10 +63,11 @@ final class MachineDevices implements AutoCloseable {
 
     private QueueWorker diskWorker;
     private boolean running;
-private boolean closing;
+    private boolean closing;
 
     /** An attached device. Its key is its name, or the serial number of a disk. */
-    private record Plugged(int slot, String key, String name, VirtioDevice device, MmioTransport transport, Resources resources) {}
+    private record Plugged(
+            int slot, String key, String name, VirtioDevice device, MmioTransport transport, Resources resources) {}
 
     /**
      * Creates an empty device set.
@@ -185,16 +186,27 @@ private boolean closing;
     }
 
     private Plugged find(String key) {
-        return plugged.stream().filter(p -> p.key().equals(key)).findFirst().orElseThrow(() -> new MachineException("it has no device " + key));
+        return plugged.stream()
+                .filter(p -> p.key().equals(key))
+                .findFirst()
+                .orElseThrow(() -> new MachineException("it has no device " + key));
     }
 
-    VirtioDevice withKey(String key) { return find(key).device(); }
+    VirtioDevice withKey(String key) {
+        return find(key).device();
+    }
 
-    int slotOf(String key) { return find(key).slot(); }
+    int slotOf(String key) {
+        return find(key).slot();
+    }
 
-    List<VirtioDevice> all() { return plugged.stream().map(Plugged::device).toList(); }
+    List<VirtioDevice> all() {
+        return plugged.stream().map(Plugged::device).toList();
+    }
 
-    List<BlockBackend> backends() { return List.copyOf(backends.values()); }
+    List<BlockBackend> backends() {
+        return List.copyOf(backends.values());
+    }
 
     /** Fixed devices take the lines from the bottom and hotplug slots from the top, so that few share a line. */
     private VirtioSlot slot(int index) {
@@ -203,7 +215,9 @@ private boolean closing;
     }
 
     /** Returns the slots in use, in the order in which they were filled. The guest names devices in this order. */
-    List<VirtioSlot> slots() { return plugged.stream().map(p -> slot(p.slot())).toList(); }
+    List<VirtioSlot> slots() {
+        return plugged.stream().map(p -> slot(p.slot())).toList();
+    }
 
     SortedMap<Integer, VirtioSlot> freeSlots() {
         SortedMap<Integer, VirtioSlot> free = new TreeMap<>();
@@ -214,7 +228,10 @@ private boolean closing;
 
     /** Returns the slots of the devices with the given virtio device id, in order. */
     List<VirtioSlot> slotsOf(int deviceId) {
-        return plugged.stream().filter(p -> p.device().deviceId() == deviceId).map(p -> slot(p.slot())).toList();
+        return plugged.stream()
+                .filter(p -> p.device().deviceId() == deviceId)
+                .map(p -> slot(p.slot()))
+                .toList();
     }
 
     /** Finds a device by name. */
@@ -237,24 +254,31 @@ private boolean closing;
     }
 
     /** Resumes request processing, starting with the pending requests. */
-    void resume() { running = true;
+    void resume() {
+        running = true;
         plugged.forEach(p -> p.transport().resume());
     }
 
     /** Waits for in-flight requests to finish, and stops request processing. */
-    void pause() { running = false;
+    void pause() {
+        running = false;
         plugged.forEach(p -> p.transport().pause());
     }
 
-    void save(StateWriter out) { plugged.forEach(p -> out.add(StateSection.VIRTIO, p.slot(), p.transport().save())); }
+    void save(StateWriter out) {
+        plugged.forEach(
+                p -> out.add(StateSection.VIRTIO, p.slot(), p.transport().save()));
+    }
 
-void restore(StateReader in) { plugged.forEach(p -> p.transport().restore(in.bytes(StateSection.VIRTIO, p.slot()))); }
+    void restore(StateReader in) {
+        plugged.forEach(p -> p.transport().restore(in.bytes(StateSection.VIRTIO, p.slot())));
+    }
 
-@Override
-public void close() {
-closing = true;
-Resources all = new Resources();
-plugged.forEach(p -> all.add(p.resources()));
-all.close();
-}
+    @Override
+    public void close() {
+        closing = true;
+        Resources all = new Resources();
+        plugged.forEach(p -> all.add(p.resources()));
+        all.close();
+    }
 }

@@ -12,5 +12,9 @@ public final class MachineException extends RuntimeException {
         super(message, cause);
     }
 
-static void require(boolean ok, String otherwise) { if (!ok) { throw new MachineException(otherwise); } }
+    static void require(boolean ok, String otherwise) {
+        if (!ok) {
+            throw new MachineException(otherwise);
+        }
+    }
 }

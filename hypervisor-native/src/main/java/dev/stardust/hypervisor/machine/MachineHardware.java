@@ -1,7 +1,7 @@
 package dev.stardust.hypervisor.machine;
 
-import dev.stardust.hypervisor.platform.HotplugController;
-import dev.stardust.hypervisor.memory.MemoryRegion;
+import static dev.stardust.hypervisor.machine.MachineException.require;
+
 import dev.stardust.hypervisor.boot.AcpiPlatform;
 import dev.stardust.hypervisor.boot.AcpiPlatform.VirtioSlot;
 import dev.stardust.hypervisor.boot.AcpiTables;
@@ -11,29 +11,27 @@ import dev.stardust.hypervisor.boot.BootLoader;
 import dev.stardust.hypervisor.boot.BootTarget;
 import dev.stardust.hypervisor.console.ConsoleBackend;
 import dev.stardust.hypervisor.console.ConsoleServer;
-import dev.stardust.hypervisor.kvm.KvmVcpu;
 import dev.stardust.hypervisor.kvm.KvmVm;
 import dev.stardust.hypervisor.libc.NativeException;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.hypervisor.memory.MemoryLayout;
+import dev.stardust.hypervisor.memory.MemoryRegion;
 import dev.stardust.hypervisor.platform.Bus;
 import dev.stardust.hypervisor.platform.EmptyPciBus;
 import dev.stardust.hypervisor.platform.FirmwareConfig;
+import dev.stardust.hypervisor.platform.HotplugController;
 import dev.stardust.hypervisor.platform.PanicPort;
 import dev.stardust.hypervisor.platform.PowerController;
 import dev.stardust.hypervisor.platform.ResetPort;
 import dev.stardust.hypervisor.platform.SerialLog;
 import dev.stardust.hypervisor.platform.SerialPort;
-import dev.stardust.hypervisor.virtio.QueueWorker;
 import dev.stardust.hypervisor.virtio.VirtioDevice;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.hypervisor.virtio.blk.BlockDevice;
-import dev.stardust.hypervisor.virtio.blk.BlockSettings;
 import dev.stardust.hypervisor.virtio.blk.SpaceWatch;
 import dev.stardust.hypervisor.virtio.scsi.ScsiDevice;
 import java.util.ArrayList;
-import static dev.stardust.hypervisor.machine.MachineException.require;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.function.BiConsumer;
@@ -69,8 +67,8 @@ final class MachineHardware implements AutoCloseable {
     private final MachineDevices devices;
     private final VcpuThreads threads;
 
-/** Null if the machine has no layout. */
-private final HotplugHardware hotplug;
+    /** Null if the machine has no layout. */
+    private final HotplugHardware hotplug;
 
     /** The slots of each memory block, in order. */
     private final List<MemorySlots> slots = new ArrayList<>();
@@ -108,15 +106,19 @@ private final HotplugHardware hotplug;
         power = new PowerController(vm.irqLine(EVENT_GSI)::set, exits::powerOff, exits::reset);
         ports.add(PowerController.BASE, PowerController.PORTS, power);
         ports.add(PanicPort.PORT, 1, new PanicPort(exits::panic));
-threads = new VcpuThreads(spec.name(), exits);
-devices = resources.add(new MachineDevices(spec, core, mmio, faults, space));
-for (int i = 0; i < backends.size(); i++) {
-MachineSpec.Disk disk = spec.disks().get(i);
-devices.plugDisk(slotFor(disk.serial()), disk, backends.get(i));
-}
-for (DevicePart part : parts) { devices.plug(slotFor(part.name()), part); }
-hotplug = spec.layout() == null ? null : new HotplugHardware(spec, core, threads, devices, power);
-if (hotplug != null) { ports.add(HotplugController.BASE, HotplugController.PORTS, hotplug.controller()); }
+        threads = new VcpuThreads(spec.name(), exits);
+        devices = resources.add(new MachineDevices(spec, core, mmio, faults, space));
+        for (int i = 0; i < backends.size(); i++) {
+            MachineSpec.Disk disk = spec.disks().get(i);
+            devices.plugDisk(slotFor(disk.serial()), disk, backends.get(i));
+        }
+        for (DevicePart part : parts) {
+            devices.plug(slotFor(part.name()), part);
+        }
+        hotplug = spec.layout() == null ? null : new HotplugHardware(spec, core, threads, devices, power);
+        if (hotplug != null) {
+            ports.add(HotplugController.BASE, HotplugController.PORTS, hotplug.controller());
+        }
         if (spec.boot() != null) {
             boot(spec);
         }
@@ -139,7 +141,9 @@ if (hotplug != null) { ports.add(HotplugController.BASE, HotplugController.PORTS
     }
 
     private int slotFor(String device) {
-        return spec.layout() == null ? MachineDevices.FIXED : spec.layout().slots().getOrDefault(device, MachineDevices.FIXED);
+        return spec.layout() == null
+                ? MachineDevices.FIXED
+                : spec.layout().slots().getOrDefault(device, MachineDevices.FIXED);
     }
 
     static MachineHardware build(
@@ -169,13 +173,19 @@ if (hotplug != null) { ports.add(HotplugController.BASE, HotplugController.PORTS
                 spec.vcpus() >= 1 && spec.vcpus() <= MAX_VCPUS,
                 "the number of vCPUs must be 1 to " + MAX_VCPUS + ", not " + spec.vcpus());
         require(spec.layout() == null || spec.layout().maxCpus() <= MAX_VCPUS, "maxCpus must be at most " + MAX_VCPUS);
-require(
+        require(
                 spec.disks().size() == disks.size(),
                 spec.disks().size() + " disks are specified, but " + disks.size() + " disk backends were provided");
     }
 
     private void boot(MachineSpec spec) {
-        AcpiPlatform acpi = new AcpiPlatform(cpus.all().size(), hotplug == null ? spec.vcpus() : spec.layout().maxCpus(), devices.slots(), EVENT_GSI, bios != null, hotplug == null ? null : hotplug.acpi());
+        AcpiPlatform acpi = new AcpiPlatform(
+                cpus.all().size(),
+                hotplug == null ? spec.vcpus() : spec.layout().maxCpus(),
+                devices.slots(),
+                EVENT_GSI,
+                bios != null,
+                hotplug == null ? null : hotplug.acpi());
         long rsdp = 0;
         if (bios == null) {
             rsdp = AcpiTables.write(memory, acpi);
@@ -212,14 +222,20 @@ require(
     }
 
     /** Starts a parked thread for each vCPU. If one fails to start, the others are stopped. */
-VcpuThreads startThreads() {
-try { cpus.all().forEach(threads::add); return threads; } catch (RuntimeException | Error e) { threads.end(); throw e; }
-}
+    VcpuThreads startThreads() {
+        try {
+            cpus.all().forEach(threads::add);
+            return threads;
+        } catch (RuntimeException | Error e) {
+            threads.end();
+            throw e;
+        }
+    }
 
-HotplugHardware hotplug() {
-require(hotplug != null, "machine " + spec.name() + " was started without hotplug support. Restart it");
-return hotplug;
-}
+    HotplugHardware hotplug() {
+        require(hotplug != null, "machine " + spec.name() + " was started without hotplug support. Restart it");
+        return hotplug;
+    }
 
     MemorySlots slots() {
         return slots.get(0);
@@ -235,10 +251,13 @@ return hotplug;
     }
 
     void addMemory(MemoryBlock block) {
-if (memory.plugged() != null) {
-MemoryRegion reserved = memory.plugged().region();
-require(block.guestAddress() >= reserved.end() || block.guestAddress() + block.sizeBytes() <= reserved.guestAddress(), "the block overlaps the virtio-mem regions");
-}
+        if (memory.plugged() != null) {
+            MemoryRegion reserved = memory.plugged().region();
+            require(
+                    block.guestAddress() >= reserved.end()
+                            || block.guestAddress() + block.sizeBytes() <= reserved.guestAddress(),
+                    "the block overlaps the virtio-mem regions");
+        }
         slots.add(slots.get(slots.size() - 1).followedBy(block));
         memory.add(block);
     }
@@ -276,14 +295,19 @@ require(block.guestAddress() >= reserved.end() || block.guestAddress() + block.s
         serial.flush();
     }
 
-    private PlatformState platform() { return new PlatformState(spec.memoryMib(), spec.vcpus(), devices.slots().size()); }
+    private PlatformState platform() {
+        return new PlatformState(spec.memoryMib(), spec.vcpus(), devices.slots().size());
+    }
 
-MachineState save() {
+    MachineState save() {
         if (bios != null) {
             throw new MachineException("saving the state of a VM that booted from a BIOS is not supported");
         }
-        StateWriter out = new StateWriter().add(StateSection.PLATFORM, 0, platform().toBytes());
-if (hotplug != null) { hotplug.save(out); }
+        StateWriter out =
+                new StateWriter().add(StateSection.PLATFORM, 0, platform().toBytes());
+        if (hotplug != null) {
+            hotplug.save(out);
+        }
         MachineStates.saveVm(vm, cpus.tscKhz(), out);
         cpus.save(out);
         devices.save(out);
@@ -295,12 +319,18 @@ if (hotplug != null) { hotplug.save(out); }
         StateReader in = new StateReader(state);
         PlatformState saved = PlatformState.read(in.section(StateSection.PLATFORM, 0));
         PlatformState platform = platform();
-if (!saved.equals(platform)) {
+        if (!saved.equals(platform)) {
             throw new MachineException(
                     "the saved machine state is for a machine with " + saved + ", but this machine has " + platform);
         }
-        if (hotplug == null) { require(!in.has(StateSection.HOTPLUG), "the saved machine state is for a machine with hotplug support, but this machine has none"); } else { hotplug.restore(in); }
-cpus.restoreCpuids(in);
+        if (hotplug == null) {
+            require(
+                    !in.has(StateSection.HOTPLUG),
+                    "the saved machine state is for a machine with hotplug support, but this machine has none");
+        } else {
+            hotplug.restore(in);
+        }
+        cpus.restoreCpuids(in);
         MachineStates.restoreVm(vm, in);
         cpus.restore(in);
         devices.restore(in);

@@ -1,16 +1,16 @@
 package dev.stardust.hypervisor.machine;
 
-import java.util.BitSet;
-import java.util.Collection;
-import java.util.List;
-import java.util.NavigableMap;
-import java.util.TreeMap;
 import dev.stardust.hypervisor.kvm.KvmVm;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.hypervisor.memory.MemoryRegion;
 import java.nio.ByteBuffer;
+import java.util.BitSet;
+import java.util.Collection;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.TreeMap;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
@@ -85,7 +85,8 @@ final class MemorySlots {
      * @return false if a slot must be split and none is free
      */
     synchronized boolean unmap(long from, long to) {
-        for (Slot slot : List.copyOf(byAddress.subMap(byAddress.floorKey(from), to).values())) {
+        for (Slot slot :
+                List.copyOf(byAddress.subMap(byAddress.floorKey(from), to).values())) {
             MemoryRegion region = slot.region();
             if (region.end() <= from) {
                 continue;
@@ -122,7 +123,8 @@ final class MemorySlots {
 
     synchronized void startLog() {
         if (kernelBitmap == null) {
-            UnsafeBuffer bitmap = new UnsafeBuffer(ByteBuffer.allocateDirect(memory.deviceDirty().sizeBytes()));
+            UnsafeBuffer bitmap = new UnsafeBuffer(
+                    ByteBuffer.allocateDirect(memory.deviceDirty().sizeBytes()));
             memory.deviceDirty().clear();
             set(true);
             kernelBitmap = bitmap;

@@ -65,16 +65,18 @@ final class StateReader {
     }
 
     /** Like {@link #section}, but returns a copy. */
-byte[] bytes(StateSection section, int instance) {
-DirectBuffer found = section(section, instance);
-byte[] copy = new byte[found.capacity()];
-found.getBytes(0, copy);
-return copy;
-}
+    byte[] bytes(StateSection section, int instance) {
+        DirectBuffer found = section(section, instance);
+        byte[] copy = new byte[found.capacity()];
+        found.getBytes(0, copy);
+        return copy;
+    }
 
-boolean has(StateSection section) { return sections.containsKey(new Key(section, 0)); }
+    boolean has(StateSection section) {
+        return sections.containsKey(new Key(section, 0));
+    }
 
-private static void check(boolean ok, String what) {
+    private static void check(boolean ok, String what) {
         if (!ok) {
             throw new MachineException("the saved machine state " + what);
         }

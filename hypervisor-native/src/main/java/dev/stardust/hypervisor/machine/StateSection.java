@@ -8,10 +8,10 @@ import dev.stardust.hypervisor.platform.SerialPort;
 enum StateSection {
     /** Memory size, vCPUs and devices of the machine. */
     PLATFORM(1, PlatformState.SIZE),
-/** The hotplug limits, the present vCPUs and slots, and pending events. Only in a machine with a layout. */
-HOTPLUG(5, HotplugState.SIZE),
-/** One bit for each block of the virtio-mem regions. Only in a machine that has such regions. */
-PLUGGED_MEMORY(6),
+    /** The hotplug limits, the present vCPUs and slots, and pending events. Only in a machine with a layout. */
+    HOTPLUG(5, HotplugState.SIZE),
+    /** One bit for each block of the virtio-mem regions. Only in a machine that has such regions. */
+    PLUGGED_MEMORY(6),
     /** {@code kvm_clock_data}. */
     CLOCK(2, KvmStructs.KvmClockData.SIZE),
     /** {@code kvm_irqchip}, one for each of the three chips. */

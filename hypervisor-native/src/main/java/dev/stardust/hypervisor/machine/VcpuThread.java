@@ -1,7 +1,7 @@
 package dev.stardust.hypervisor.machine;
 
-import java.util.concurrent.Semaphore;
 import dev.stardust.hypervisor.kvm.KvmVcpu;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Condition;
@@ -48,14 +48,14 @@ final class VcpuThread {
     private final Thread thread;
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
-    
-/** Held by the thread during KVM_RUN. */
-private final Semaphore inGuest = new Semaphore(1);
 
-/** Passed on the way to {@link #inGuest}, so that the thread cannot overtake a caller of {@link #block}. */
-private final Semaphore turnstile = new Semaphore(1);
+    /** Held by the thread during KVM_RUN. */
+    private final Semaphore inGuest = new Semaphore(1);
 
-private volatile Command command = Command.PARK;
+    /** Passed on the way to {@link #inGuest}, so that the thread cannot overtake a caller of {@link #block}. */
+    private final Semaphore turnstile = new Semaphore(1);
+
+    private volatile Command command = Command.PARK;
     private boolean parked = true;
     private int tid;
     private final AtomicLong exits = new AtomicLong();
@@ -119,18 +119,25 @@ private volatile Command command = Command.PARK;
     }
 
     /**
- * Keeps the thread out of KVM_RUN until {@link #unblock}. Unlike parking, this does not wait for the exit handler, so the caller may hold a device's lock.
- */
-void block() {
-turnstile.acquireUninterruptibly();
-lock.lock();
-try { kick(); } finally { lock.unlock(); }
-inGuest.acquireUninterruptibly();
-}
+     * Keeps the thread out of KVM_RUN until {@link #unblock}. Unlike parking, this does not wait for the exit handler, so the caller may hold a device's lock.
+     */
+    void block() {
+        turnstile.acquireUninterruptibly();
+        lock.lock();
+        try {
+            kick();
+        } finally {
+            lock.unlock();
+        }
+        inGuest.acquireUninterruptibly();
+    }
 
-void unblock() { inGuest.release(); turnstile.release(); }
+    void unblock() {
+        inGuest.release();
+        turnstile.release();
+    }
 
-/** Asks the thread to exit and returns immediately. */
+    /** Asks the thread to exit and returns immediately. */
     void askToEnd() {
         sendCommand(Command.END);
     }
@@ -170,9 +177,14 @@ void unblock() { inGuest.release(); turnstile.release(); }
         }
     }
 
-    private void kick() { vcpu.requestExit(); if (!parked) { KickSignal.send(tid); } }
+    private void kick() {
+        vcpu.requestExit();
+        if (!parked) {
+            KickSignal.send(tid);
+        }
+    }
 
-private void main() {
+    private void main() {
         tid = KickSignal.currentThread();
         while (awaitRun()) {
             try {
@@ -217,13 +229,17 @@ private void main() {
     }
 
     private boolean enterGuest() {
-turnstile.acquireUninterruptibly();
-inGuest.acquireUninterruptibly();
-turnstile.release();
-try { return vcpu.run(); } finally { inGuest.release(); }
-}
+        turnstile.acquireUninterruptibly();
+        inGuest.acquireUninterruptibly();
+        turnstile.release();
+        try {
+            return vcpu.run();
+        } finally {
+            inGuest.release();
+        }
+    }
 
-private boolean handleExit() {
+    private boolean handleExit() {
         exits.lazySet(exits.getPlain() + 1); // Only this thread writes the counter.
         return handler.handle(vcpu);
     }

@@ -1,13 +1,12 @@
 package dev.stardust.hypervisor.machine;
 
+import dev.stardust.hypervisor.kvm.KvmVcpu;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
-import java.util.Collection;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.Map;
-import dev.stardust.hypervisor.kvm.KvmVcpu;
-import java.util.ArrayList;
-import java.util.List;
 
 /**
  * Controls all vCPU threads of a machine together. Each command is sent to all threads before waiting for any of them.
@@ -76,6 +75,7 @@ final class VcpuThreads {
 
     /** Returns the total number of VM exits to user space. */
     long exits() {
-        return exitsOfRemoved.get() + threads.stream().mapToLong(VcpuThread::exits).sum();
+        return exitsOfRemoved.get()
+                + threads.stream().mapToLong(VcpuThread::exits).sum();
     }
 }

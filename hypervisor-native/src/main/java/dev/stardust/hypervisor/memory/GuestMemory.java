@@ -159,22 +159,26 @@ public final class GuestMemory implements AutoCloseable {
     }
 
     /** Returns whether the base is still being loaded lazily. No memory can be freed until it is complete. */
-public boolean isLoading() { return arrival != null && !arrival.isWhole(); }
+    public boolean isLoading() {
+        return arrival != null && !arrival.isWhole();
+    }
 
-/** Returns the state of the virtio-mem regions, or null if there are none. */
-public PluggedBlocks plugged() { return ram.plugged; }
+    /** Returns the state of the virtio-mem regions, or null if there are none. */
+    public PluggedBlocks plugged() {
+        return ram.plugged;
+    }
 
-/** Makes whole blocks of the virtio-mem regions inaccessible to devices, and returns them to the host. */
-public void unplug(long guestAddress, long bytes) {
-long at = checkedAddress(guestAddress, bytes) - address;
-ram.plugged.set(guestAddress, bytes, false);
-if (!ram.discard(at, bytes)) {
-ram.backing.release(at, bytes);
-ram.deviceDirty().setBytes(at, bytes);
-}
-}
+    /** Makes whole blocks of the virtio-mem regions inaccessible to devices, and returns them to the host. */
+    public void unplug(long guestAddress, long bytes) {
+        long at = checkedAddress(guestAddress, bytes) - address;
+        ram.plugged.set(guestAddress, bytes, false);
+        if (!ram.discard(at, bytes)) {
+            ram.backing.release(at, bytes);
+            ram.deviceDirty().setBytes(at, bytes);
+        }
+    }
 
-/** Returns all blocks, starting with the boot RAM. */
+    /** Returns all blocks, starting with the boot RAM. */
     public List<MemoryBlock> blocks() {
         return List.of(blocks);
     }
@@ -198,7 +202,11 @@ ram.deviceDirty().setBytes(at, bytes);
 
     /** Returns the regions of the boot memory map in ascending order, which is also their order in the mapping. */
     public List<MemoryRegion> regions() {
-        return blocks.length == 0 ? List.of() : ram.regions().stream().filter(region -> region.kind() == MemoryRegion.Kind.RAM).toList();
+        return blocks.length == 0
+                ? List.of()
+                : ram.regions().stream()
+                        .filter(region -> region.kind() == MemoryRegion.Kind.RAM)
+                        .toList();
     }
 
     /** Returns the size of the contiguous RAM at guest-physical address 0, where boot data is loaded. */

@@ -20,8 +20,8 @@ public final class MemoryBlock implements AutoCloseable {
     final MemoryRegion[] regions;
     volatile Backing backing;
 
-/** Null if the block has no virtio-mem regions. */
-final PluggedBlocks plugged;
+    /** Null if the block has no virtio-mem regions. */
+    final PluggedBlocks plugged;
 
     private final Kind kind;
     private final DirtyBitmap deviceDirty;
@@ -31,8 +31,8 @@ final PluggedBlocks plugged;
         this.mapping = mapping;
         this.backing = backing;
         this.regions = regions;
-MemoryRegion last = regions[regions.length - 1];
-plugged = last.kind() == MemoryRegion.Kind.HOTPLUG ? new PluggedBlocks(last) : null;
+        MemoryRegion last = regions[regions.length - 1];
+        plugged = last.kind() == MemoryRegion.Kind.HOTPLUG ? new PluggedBlocks(last) : null;
         deviceDirty = DirtyBitmap.forBytes(sizeBytes());
     }
 
@@ -123,7 +123,9 @@ plugged = last.kind() == MemoryRegion.Kind.HOTPLUG ? new PluggedBlocks(last) : n
     /** Returns the host address of a guest range, or 0 if it is unplugged or not within one region of this block. */
     long translate(long guestAddress, long length) {
         for (MemoryRegion region : regions) {
-            if (region.contains(guestAddress, length) && (region.kind() != MemoryRegion.Kind.HOTPLUG || plugged.bytesIn(guestAddress, length) == length)) {
+            if (region.contains(guestAddress, length)
+                    && (region.kind() != MemoryRegion.Kind.HOTPLUG
+                            || plugged.bytesIn(guestAddress, length) == length)) {
                 return region.address() + (guestAddress - region.guestAddress());
             }
         }

@@ -1,8 +1,8 @@
 package dev.stardust.hypervisor.memory;
 
+import dev.stardust.hypervisor.memory.MemoryRegion.Kind;
 import java.util.ArrayList;
 import java.util.List;
-import dev.stardust.hypervisor.memory.MemoryRegion.Kind;
 
 /**
  * The layout of a guest's RAM in its physical address space. RAM starts at address 0, and the part that does not fit

@@ -1,7 +1,7 @@
 package dev.stardust.hypervisor.memory;
 
 /**
- * A range of guest-physical addresses that is backed by host memory. 
+ * A range of guest-physical addresses that is backed by host memory.
  *
  * @param guestAddress the first guest-physical address
  * @param address the address of the first byte in this process
@@ -23,9 +23,11 @@ public record MemoryRegion(Kind kind, long guestAddress, long sizeBytes, long ad
     }
 
     /** Returns the part of this region between two guest-physical addresses. */
-public MemoryRegion slice(long from, long to) { return new MemoryRegion(kind, from, to - from, address + (from - guestAddress)); }
+    public MemoryRegion slice(long from, long to) {
+        return new MemoryRegion(kind, from, to - from, address + (from - guestAddress));
+    }
 
-/** Returns whether a range lies within this region. Safe for any argument values. */
+    /** Returns whether a range lies within this region. Safe for any argument values. */
     boolean contains(long from, long length) {
         // If the subtraction overflows, the offset exceeds any valid size.
         long offset = from - guestAddress;

@@ -45,8 +45,14 @@ public final class HotplugController implements BusDevice {
         switch ((int) offset) {
             case SLOTS -> value = slots;
             case CPUS -> value = cpus;
-            case INSERTED -> { value = inserted; inserted = 0; }
-            case EJECT -> { value = unreadEjects; unreadEjects = 0; }
+            case INSERTED -> {
+                value = inserted;
+                inserted = 0;
+            }
+            case EJECT -> {
+                value = unreadEjects;
+                unreadEjects = 0;
+            }
             default -> {}
         }
         return Integer.toUnsignedLong(value);
@@ -90,13 +96,23 @@ public final class HotplugController implements BusDevice {
         notifyGuest.run();
     }
 
-    public synchronized void removeSlot(int slot) { slots &= ~(1 << slot); }
+    public synchronized void removeSlot(int slot) {
+        slots &= ~(1 << slot);
+    }
 
-    public synchronized boolean hasCpu(int cpu) { return (cpus & (1 << cpu)) != 0; }
+    public synchronized boolean hasCpu(int cpu) {
+        return (cpus & (1 << cpu)) != 0;
+    }
 
-    public synchronized int cpus() { return cpus; }
+    public synchronized int cpus() {
+        return cpus;
+    }
 
-    public synchronized int slots() { return slots; }
+    public synchronized int slots() {
+        return slots;
+    }
 
-    public synchronized int insertedCpus() { return inserted; }
+    public synchronized int insertedCpus() {
+        return inserted;
+    }
 }

@@ -37,8 +37,8 @@ public final class PowerController implements BusDevice {
     /** The event bit for a power button press. */
     public static final int POWER_BUTTON = 1;
 
-/** The event bit for a change in the {@link HotplugController}. */
-public static final int HOTPLUG = 2;
+    /** The event bit for a change in the {@link HotplugController}. */
+    public static final int HOTPLUG = 2;
 
     /** The size of the state that {@link #save} returns. */
     public static final int STATE_SIZE = Integer.BYTES;
@@ -99,9 +99,12 @@ public static final int HOTPLUG = 2;
     }
 
     /** Asks the guest to read the {@link HotplugController}. From any thread. */
-public void signalHotplug() { pending.getAndUpdate(events -> events | HOTPLUG); pulseInterrupt(); }
+    public void signalHotplug() {
+        pending.getAndUpdate(events -> events | HOTPLUG);
+        pulseInterrupt();
+    }
 
-/** Raises a new edge each time, because an edge is lost if the guest is not listening yet. */
+    /** Raises a new edge each time, because an edge is lost if the guest is not listening yet. */
     private void pulseInterrupt() {
         line.set(true);
         line.set(false);

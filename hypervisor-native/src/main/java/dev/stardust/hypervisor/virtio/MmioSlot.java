@@ -13,7 +13,9 @@ public final class MmioSlot implements BusDevice {
     private volatile MmioTransport transport;
 
     /** Fills the empty slot. */
-    public void attach(MmioTransport attached) { transport = attached; }
+    public void attach(MmioTransport attached) {
+        transport = attached;
+    }
 
     /**
      * Empties the slot unless a driver uses its device. The caller can then close the transport.
@@ -31,7 +33,9 @@ public final class MmioSlot implements BusDevice {
             }
             transport = null;
             return true;
-        } finally { lock.unlockWrite(stamp); }
+        } finally {
+            lock.unlockWrite(stamp);
+        }
     }
 
     @Override
@@ -46,7 +50,9 @@ public final class MmioSlot implements BusDevice {
                 case MmioRegisters.VERSION -> MmioRegisters.MODERN;
                 default -> 0;
             };
-        } finally { lock.unlockRead(stamp); }
+        } finally {
+            lock.unlockRead(stamp);
+        }
     }
 
     @Override
@@ -56,6 +62,8 @@ public final class MmioSlot implements BusDevice {
             if (transport != null) {
                 transport.write(offset, width, value);
             }
-        } finally { lock.unlockRead(stamp); }
+        } finally {
+            lock.unlockRead(stamp);
+        }
     }
 }

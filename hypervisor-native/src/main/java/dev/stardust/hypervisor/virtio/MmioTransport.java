@@ -138,9 +138,11 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
     }
 
     /** Returns whether a driver uses the device or is setting it up. */
-boolean hasDriver() { return (status.get() & (MmioRegisters.DRIVER | DRIVER_OK)) != 0 && !status.has(FAILED); }
+    boolean hasDriver() {
+        return (status.get() & (MmioRegisters.DRIVER | DRIVER_OK)) != 0 && !status.has(FAILED);
+    }
 
-/** Returns the number of protocol violations by the driver. */
+    /** Returns the number of protocol violations by the driver. */
     public long faults() {
         return faultCount.get();
     }

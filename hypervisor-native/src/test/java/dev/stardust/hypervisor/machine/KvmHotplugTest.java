@@ -1,37 +1,39 @@
 package dev.stardust.hypervisor.machine;
 
-import org.junit.jupiter.api.AfterEach;
-import java.util.ArrayList;
-import org.junit.jupiter.api.BeforeEach;
-import java.util.function.BooleanSupplier;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.stardust.hypervisor.boot.BootSpec;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.hypervisor.memory.GuestMemory;
+import dev.stardust.hypervisor.memory.PluggedBlocks;
+import dev.stardust.hypervisor.platform.HotplugController;
+import dev.stardust.hypervisor.ratelimit.RateLimit;
+import dev.stardust.hypervisor.virtio.MmioTransport;
+import dev.stardust.hypervisor.virtio.TestChain;
+import dev.stardust.hypervisor.virtio.mem.HostileMemory;
+import dev.stardust.hypervisor.virtio.rng.RngDevice;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import dev.stardust.hypervisor.memory.DirtyBitmap;
-import java.time.Duration;
-import dev.stardust.hypervisor.memory.GuestMemory;
-import java.util.HexFormat;
-import dev.stardust.hypervisor.virtio.mem.HostileMemory;
-import dev.stardust.hypervisor.platform.HotplugController;
-import java.util.stream.IntStream;
-import java.util.List;
 import java.util.concurrent.locks.LockSupport;
-import java.util.Map;
-import dev.stardust.hypervisor.virtio.MmioTransport;
-import java.nio.file.Path;
-import dev.stardust.hypervisor.memory.PluggedBlocks;
-import dev.stardust.hypervisor.ratelimit.RateLimit;
-import dev.stardust.hypervisor.virtio.rng.RngDevice;
+import java.util.function.BooleanSupplier;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
-import dev.stardust.hypervisor.virtio.TestChain;
 import org.agrona.UnsafeApi;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertThrows;
-import static org.junit.jupiter.api.Assertions.assertFalse;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
 /** Tests hotplug with a guest that performs any access that the test asks for, as a hostile guest could. */
 @Tag("kvm")
 class KvmHotplugTest {
@@ -82,14 +84,18 @@ class KvmHotplugTest {
     }
 
     @AfterEach
-    void destroyAll() { machines.forEach(each -> get(each.destroy())); }
+    void destroyAll() {
+        machines.forEach(each -> get(each.destroy()));
+    }
 
     @Test
     void guestReachesOnlyPluggedMemory() {
         assertEquals(-1, writeAndRead(0));
         plugThreeBlocks();
         machine.startDirtyLog();
-        assertEquals(List.of(7, 7, 7, -1), Stream.of(0, 1, 2, 3).map(this::writeAndRead).toList());
+        assertEquals(
+                List.of(7, 7, 7, -1),
+                Stream.of(0, 1, 2, 3).map(this::writeAndRead).toList());
         offer(1, 1, 1);
         notifyAndAwait();
         DirtyBitmap dirty = DirtyBitmap.forBytes(machine.memory().sizeBytes());
@@ -100,7 +106,9 @@ class KvmHotplugTest {
 
         moveTo(LAYOUT.withDevice(MachineLayout.memoryDevice(0)).withAddedMib(0, 6));
         assertEquals(4, hotplug.pluggedMib(0));
-        assertEquals(List.of(7, -1, 7, -1), Stream.of(0, 1, 2, 3).map(this::writeAndRead).toList());
+        assertEquals(
+                List.of(7, -1, 7, -1),
+                Stream.of(0, 1, 2, 3).map(this::writeAndRead).toList());
         DirtyBitmap held = DirtyBitmap.forBytes(machine.memory().sizeBytes());
         machine.memory().addTouched(held);
         assertEquals(page(2), held.nextSet(page(1)));
@@ -159,7 +167,9 @@ class KvmHotplugTest {
 
     @Test
     void everySlotCanBeFilledBesideManyFixedDevices() {
-        KvmMachine large = create(spec(LAYOUT), IntStream.range(30, 47).mapToObj(KvmHotplugTest::rng).toList());
+        KvmMachine large = create(
+                spec(LAYOUT),
+                IntStream.range(30, 47).mapToObj(KvmHotplugTest::rng).toList());
         IntStream.range(0, MachineLayout.SLOTS).forEach(slot -> large.hotplug().addDevice(slot, rng(slot)));
         assertEquals(47, get(large.devices()).size());
         assertThrows(MachineException.class, () -> large.hotplug().remove("rng 30", Duration.ZERO));
@@ -168,14 +178,19 @@ class KvmHotplugTest {
     @Test
     void stateLoadsOnlyWithItsLayout() {
         hotplug.addCpu(1);
-        String message = assertThrows(MachineException.class, () -> moveTo(LAYOUT)).getMessage();
+        String message =
+                assertThrows(MachineException.class, () -> moveTo(LAYOUT)).getMessage();
         assertTrue(message.contains("vCPUs {0, 1} of 4"), message);
         assertThrows(MachineException.class, () -> moveTo(null));
         StateReader state = new StateReader(get(machine.saveState()));
-        assertEquals("040000000100000080000000030000000000000002000000", HexFormat.of().formatHex(state.bytes(StateSection.HOTPLUG, 0)));
+        assertEquals(
+                "040000000100000080000000030000000000000002000000",
+                HexFormat.of().formatHex(state.bytes(StateSection.HOTPLUG, 0)));
     }
 
-    private MachineSpec spec(MachineLayout layout) { return MachineSpec.of("test", MEMORY_MIB, dir.resolve("serial.log")).withLayout(layout); }
+    private MachineSpec spec(MachineLayout layout) {
+        return MachineSpec.of("test", MEMORY_MIB, dir.resolve("serial.log")).withLayout(layout);
+    }
 
     private KvmMachine create(MachineSpec spec, List<DevicePart> parts) {
         KvmMachine created = KvmMachine.create(spec, List.of(), parts, status -> {});
@@ -189,20 +204,37 @@ class KvmHotplugTest {
         next.restoreState(get(machine.saveState()));
         DirtyBitmap held = DirtyBitmap.forBytes(machine.memory().sizeBytes());
         machine.memory().addTouched(held);
-        held.forEachRun((first, count) -> UnsafeApi.copyMemory(machine.memory().address() + (first << 12), next.memory().address() + (first << 12), count << 12));
+        held.forEachRun((first, count) -> UnsafeApi.copyMemory(
+                machine.memory().address() + (first << 12), next.memory().address() + (first << 12), count << 12));
         machine = next;
         hotplug = next.hotplug();
         get(next.resume());
     }
 
-    private static DevicePart rng(int number) { return new DevicePart("rng " + number, new RngDevice(RateLimit.NONE)); }
+    private static DevicePart rng(int number) {
+        return new DevicePart("rng " + number, new RngDevice(RateLimit.NONE));
+    }
 
-    private static long page(int block) { return ((MEMORY_MIB << 20) + block * BLOCK) / DirtyBitmap.PAGE_SIZE; }
+    private static long page(int block) {
+        return ((MEMORY_MIB << 20) + block * BLOCK) / DirtyBitmap.PAGE_SIZE;
+    }
 
     /** Negotiates VERSION_1 with the device in slot 0, and sets up a queue of two descriptors. */
     private void startDriver() {
-        int[][] writes = {{0x24, 1}, {0x20, 1}, {0x70, 11}, {0x38, 2}, {0x80, QUEUE}, {0x90, AVAILABLE}, {0xa0, USED}, {0x44, 1}, {0x70, 15}};
-        for (int[] write : writes) { access(STORE, SLOT_0 + write[0], write[1]); }
+        int[][] writes = {
+            {0x24, 1},
+            {0x20, 1},
+            {0x70, 11},
+            {0x38, 2},
+            {0x80, QUEUE},
+            {0x90, AVAILABLE},
+            {0xa0, USED},
+            {0x44, 1},
+            {0x70, 15}
+        };
+        for (int[] write : writes) {
+            access(STORE, SLOT_0 + write[0], write[1]);
+        }
     }
 
     private void plugThreeBlocks() {
@@ -215,7 +247,9 @@ class KvmHotplugTest {
 
     private void offer(int type, int block, int count) {
         GuestMemory memory = machine.memory();
-        new TestChain(memory, QUEUE, DATA, DATA + 0x100).readable(HostileMemory.request(type, REGION + block * BLOCK, count)).writable(10);
+        new TestChain(memory, QUEUE, DATA, DATA + 0x100)
+                .readable(HostileMemory.request(type, REGION + block * BLOCK, count))
+                .writable(10);
         memory.putU16Release(AVAILABLE + 2, memory.getU16(AVAILABLE + 2) + 1);
     }
 
@@ -250,5 +284,7 @@ class KvmHotplugTest {
         }
     }
 
-    private static <T> T get(CompletionStage<T> stage) { return stage.toCompletableFuture().join(); }
+    private static <T> T get(CompletionStage<T> stage) {
+        return stage.toCompletableFuture().join();
+    }
 }

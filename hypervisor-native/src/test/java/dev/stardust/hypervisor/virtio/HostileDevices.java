@@ -1,9 +1,9 @@
 package dev.stardust.hypervisor.virtio;
 
-import dev.stardust.hypervisor.virtio.mem.HostileMemory;
 import dev.stardust.hypervisor.virtio.balloon.HostileBalloon;
 import dev.stardust.hypervisor.virtio.blk.HostileDisk;
 import dev.stardust.hypervisor.virtio.console.HostileConsole;
+import dev.stardust.hypervisor.virtio.mem.HostileMemory;
 import dev.stardust.hypervisor.virtio.net.HostileNic;
 import dev.stardust.hypervisor.virtio.rng.HostileRng;
 import dev.stardust.hypervisor.virtio.scsi.HostileCd;
@@ -22,7 +22,7 @@ final class HostileDevices {
         all.put("blk, read-only", memory -> new HostileDisk(true));
         all.put("console", memory -> new HostileConsole());
         all.put("mem", memory -> new HostileMemory());
-all.put("net", memory -> new HostileNic());
+        all.put("net", memory -> new HostileNic());
         all.put("rng", memory -> new HostileRng());
         all.put("scsi", memory -> new HostileCd());
         all.put("vsock", memory -> new HostileVsock());

@@ -1,8 +1,8 @@
 package dev.stardust.chaos.lab.cases;
 
-import org.agrona.UnsafeApi;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.GuestMemory;
+import org.agrona.UnsafeApi;
 
 /** Copies guest RAM to another VM, for tests of save and restore. */
 final class GuestRam {
@@ -12,9 +12,13 @@ final class GuestRam {
     static void copy(GuestMemory from, GuestMemory to) {
         DirtyBitmap held = DirtyBitmap.forBytes(from.sizeBytes());
         from.addTouched(held);
-copy(from, to, held); }
+        copy(from, to, held);
+    }
 
-static void copy(GuestMemory from, GuestMemory to, DirtyBitmap pages) {
-pages.forEachRun((first, count) -> UnsafeApi.copyMemory(from.address() + (first << DirtyBitmap.PAGE_SHIFT), to.address() + (first << DirtyBitmap.PAGE_SHIFT), count << DirtyBitmap.PAGE_SHIFT));
-}
+    static void copy(GuestMemory from, GuestMemory to, DirtyBitmap pages) {
+        pages.forEachRun((first, count) -> UnsafeApi.copyMemory(
+                from.address() + (first << DirtyBitmap.PAGE_SHIFT),
+                to.address() + (first << DirtyBitmap.PAGE_SHIFT),
+                count << DirtyBitmap.PAGE_SHIFT));
+    }
 }

@@ -1,24 +1,24 @@
 package dev.stardust.chaos.lab.cases;
 
-import dev.stardust.hypervisor.virtio.balloon.BalloonDevice;
-import dev.stardust.hypervisor.virtio.balloon.BalloonSettings;
-import dev.stardust.hypervisor.machine.DevicePart;
-import dev.stardust.hypervisor.memory.DirtyBitmap;
-import java.time.Duration;
-import dev.stardust.hypervisor.machine.Hotplug;
-import java.io.IOException;
-import dev.stardust.hypervisor.machine.KvmMachine;
+import static dev.stardust.chaos.lab.LabContext.check;
+
 import dev.stardust.chaos.lab.LabContext;
 import dev.stardust.chaos.lab.LabGuest;
 import dev.stardust.chaos.lab.LinuxCase;
-import java.util.List;
+import dev.stardust.hypervisor.machine.DevicePart;
+import dev.stardust.hypervisor.machine.Hotplug;
+import dev.stardust.hypervisor.machine.KvmMachine;
 import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.hypervisor.machine.MachineSpec;
-import java.util.Map;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.hypervisor.virtio.balloon.BalloonDevice;
+import dev.stardust.hypervisor.virtio.balloon.BalloonSettings;
 import dev.stardust.hypervisor.virtio.net.NetDevice;
 import dev.stardust.hypervisor.virtio.net.NetSettings;
-import dev.stardust.hypervisor.virtio.net.TapBackend;
-import static dev.stardust.chaos.lab.LabContext.check;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
 
 /**
  * Adds a vCPU, memory and devices to a Linux guest with two sockets, copies the running guest to another machine with the dirty log, and removes them there. The guest's script does the work of the guest agent.
@@ -41,9 +41,9 @@ final class HotplugCase implements LinuxCase {
     private static final int NET_SLOT = MachineLayout.SLOTS - 1;
 
     @Override
-    public String name() { return "hotplug"; }
-
-    
+    public String name() {
+        return "hotplug";
+    }
 
     @Override
     public String guestCommands() {
@@ -100,7 +100,9 @@ final class HotplugCase implements LinuxCase {
                 await '[ $(ls -d /sys/bus/platform/devices/LNRO0005:* | wc -l) = 6 ]'
                 rescan
                 echo "reused by $(cat /sys/block/vd?/serial)"
-                """ + FolderCheck.COMMANDS + """
+                """
+                + FolderCheck.COMMANDS
+                + """
                 release /sys/bus/virtio/drivers/virtiofs/virtio*
                 echo "errors: $(dmesg | grep -E 'ACPI.*(Error|Warning)|WARNING:|Firmware Bug.*APIC' | head -1)."
                 sleep 600
@@ -111,10 +113,25 @@ final class HotplugCase implements LinuxCase {
     public void run(LabContext lab) throws IOException {
         MemoryDisk bootDisk = new MemoryDisk((int) MIB);
         MemoryDisk addedDisk = new MemoryDisk((int) MIB);
-        LabGuest first = lab.start(LinuxGuest.spec(lab, "before").withDisks(List.of(BOOT_DISK)).withLayout(new MachineLayout(2 * CPU, List.of(0), HEADROOM_MIB, List.of(0, 0), Map.of("boot", 0))), bootDisk);
-        MachineLayout grown = new MachineLayout(2 * CPU, List.of(0, CPU), HEADROOM_MIB, List.of(0, ADDED_MIB),
+        LabGuest first = lab.start(
+                LinuxGuest.spec(lab, "before")
+                        .withDisks(List.of(BOOT_DISK))
+                        .withLayout(
+                                new MachineLayout(2 * CPU, List.of(0), HEADROOM_MIB, List.of(0, 0), Map.of("boot", 0))),
+                bootDisk);
+        MachineLayout grown = new MachineLayout(
+                2 * CPU,
+                List.of(0, CPU),
+                HEADROOM_MIB,
+                List.of(0, ADDED_MIB),
                 Map.of("boot", 0, MachineLayout.memoryDevice(1), 1, "balloon", 2, "added", DISK_SLOT, "net", NET_SLOT));
-        LabGuest second = lab.build(LinuxGuest.empty(lab, "after").withDisks(List.of(ADDED_DISK, BOOT_DISK)).withLayout(grown), List.of(net(), balloon()), addedDisk, bootDisk);
+        LabGuest second = lab.build(
+                LinuxGuest.empty(lab, "after")
+                        .withDisks(List.of(ADDED_DISK, BOOT_DISK))
+                        .withLayout(grown),
+                List.of(net(), balloon()),
+                addedDisk,
+                bootDisk);
         first.awaitLine("booted with boot");
         KvmMachine from = first.machine();
         from.startDirtyLog();
@@ -190,10 +207,14 @@ final class HotplugCase implements LinuxCase {
     }
 
     private static DevicePart net() {
-        return new DevicePart("net", new NetDevice(new SilentNetwork(), new NetSettings(new byte[] {2, 0, 0, 0, 0, 1}, 1500)));
+        return new DevicePart(
+                "net", new NetDevice(new SilentNetwork(), new NetSettings(new byte[] {2, 0, 0, 0, 0, 1}, 1500)));
     }
 
     private static DevicePart balloon() {
-        return new DevicePart("balloon", new BalloonDevice(LinuxGuest.MEMORY_MIB * MIB, new BalloonSettings(BALLOON_MIB * MIB, false, false, 0)));
+        return new DevicePart(
+                "balloon",
+                new BalloonDevice(
+                        LinuxGuest.MEMORY_MIB * MIB, new BalloonSettings(BALLOON_MIB * MIB, false, false, 0)));
     }
 }

@@ -21,7 +21,7 @@ public final class LinuxCases {
             new AgentCase(),
             new SaveRestoreCase(),
             new PersistentMemoryCase(),
-new HotplugCase(),
+            new HotplugCase(),
             new NetworksCase(),
             new IsoFastCase("iso-fast", CdLoader.ISOLINUX, List.of("one", "two")),
             new IsoFastCase("iso-fast-grub", CdLoader.GRUB, List.of("two")),

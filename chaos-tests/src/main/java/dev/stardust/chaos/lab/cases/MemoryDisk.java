@@ -28,13 +28,13 @@ final class MemoryDisk implements BlockBackend {
     }
 
     /** Doubles the size. No request may be in flight. */
-void grow() {
-ByteBuffer larger = ByteBuffer.allocateDirect(2 * bytes.capacity());
-bytes.getBytes(0, larger, 0, bytes.capacity());
-bytes.wrap(larger);
-}
+    void grow() {
+        ByteBuffer larger = ByteBuffer.allocateDirect(2 * bytes.capacity());
+        bytes.getBytes(0, larger, 0, bytes.capacity());
+        bytes.wrap(larger);
+    }
 
-MemoryDisk copy() {
+    MemoryDisk copy() {
         MemoryDisk copy = new MemoryDisk(bytes.capacity());
         copy.bytes.putBytes(0, bytes, 0, bytes.capacity());
         return copy;

@@ -1,19 +1,20 @@
 package dev.stardust.hypervisor.virtio.mem;
 
-import java.util.concurrent.atomic.AtomicLong;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
+import static dev.stardust.hypervisor.memory.PluggedBlocks.BLOCK_BYTES;
+
+import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.metrics.Counter;
+import dev.stardust.hypervisor.metrics.DeviceMetrics;
 import dev.stardust.hypervisor.virtio.DescriptorChain;
 import dev.stardust.hypervisor.virtio.DeviceHost;
-import dev.stardust.hypervisor.metrics.DeviceMetrics;
 import dev.stardust.hypervisor.virtio.DeviceQueue;
-import dev.stardust.hypervisor.memory.GuestMemory;
-import java.util.Map;
-import org.agrona.concurrent.UnsafeBuffer;
 import dev.stardust.hypervisor.virtio.VirtioDevice;
 import dev.stardust.hypervisor.virtio.VirtioFaultException;
-import static dev.stardust.hypervisor.memory.PluggedBlocks.BLOCK_BYTES;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
+import org.agrona.concurrent.UnsafeBuffer;
 
 /**
  * A virtio memory device (virtio 1.2, section 5.15) for the region of one NUMA node. The host requests a size, and the driver chooses which blocks to plug or unplug. It cannot plug more than the requested size.
@@ -77,25 +78,36 @@ public final class MemoryDevice implements VirtioDevice {
     /** Asks the driver to plug this much in total. Thread-safe once the device is attached. */
     public synchronized void request(long bytes) {
         if (bytes < 0 || bytes > regionBytes || bytes % BLOCK_BYTES != 0) {
-            throw new IllegalArgumentException("the added memory must be a multiple of 2 MiB and at most " + (regionBytes >> 20) + " MiB, not " + (bytes >> 20) + " MiB");
+            throw new IllegalArgumentException("the added memory must be a multiple of 2 MiB and at most "
+                    + (regionBytes >> 20) + " MiB, not " + (bytes >> 20) + " MiB");
         }
         requestedBytes = bytes;
         host.configChanged();
     }
 
-    public long pluggedBytes() { return pluggedBytes.get(); }
+    public long pluggedBytes() {
+        return pluggedBytes.get();
+    }
 
     @Override
-    public int deviceId() { return DEVICE_ID; }
+    public int deviceId() {
+        return DEVICE_ID;
+    }
 
     @Override
-    public long features() { return F_ACPI_PXM | F_UNPLUGGED_INACCESSIBLE; }
+    public long features() {
+        return F_ACPI_PXM | F_UNPLUGGED_INACCESSIBLE;
+    }
 
     @Override
-    public int queueCount() { return 1; }
+    public int queueCount() {
+        return 1;
+    }
 
     @Override
-    public int queueMaxSize(int queue) { return QUEUE_SIZE; }
+    public int queueMaxSize(int queue) {
+        return QUEUE_SIZE;
+    }
 
     @Override
     public long readConfig(long offset, int width) {
@@ -119,7 +131,9 @@ public final class MemoryDevice implements VirtioDevice {
     }
 
     @Override
-    public void attach(DeviceHost newHost) { host = newHost; }
+    public void attach(DeviceHost newHost) {
+        host = newHost;
+    }
 
     @Override
     public void activate(long features) {
@@ -144,7 +158,8 @@ public final class MemoryDevice implements VirtioDevice {
         }
         chain.readFirst(request, REQUEST_BYTES);
         if (chain.writableBytes() < RESPONSE_BYTES) {
-            throw new VirtioFaultException("a request has " + chain.writableBytes() + " writable bytes, but its response needs " + RESPONSE_BYTES);
+            throw new VirtioFaultException("a request has " + chain.writableBytes()
+                    + " writable bytes, but its response needs " + RESPONSE_BYTES);
         }
         response.putShort(RESPONSE_STATE, (short) 0);
         int result = execute();
@@ -209,7 +224,12 @@ public final class MemoryDevice implements VirtioDevice {
 
     @Override
     public byte[] save() {
-        return ByteBuffer.allocate(STATE_BYTES).order(LE).putInt(STATE_VERSION).putLong(start).putLong(changedSinceSave ? -1 : requestedBytes).array();
+        return ByteBuffer.allocate(STATE_BYTES)
+                .order(LE)
+                .putInt(STATE_VERSION)
+                .putLong(start)
+                .putLong(changedSinceSave ? -1 : requestedBytes)
+                .array();
     }
 
     /** Keeps the requested size, because the host has reserved that much. The driver is notified if it differs. */
@@ -217,7 +237,8 @@ public final class MemoryDevice implements VirtioDevice {
     public void restore(byte[] state) {
         ByteBuffer in = ByteBuffer.wrap(state).order(LE);
         if (state.length != STATE_BYTES || in.getInt() != STATE_VERSION || in.getLong() != start) {
-            throw new IllegalArgumentException("the saved state of a virtio-mem device is damaged, has an unknown version or is for another region");
+            throw new IllegalArgumentException(
+                    "the saved state of a virtio-mem device is damaged, has an unknown version or is for another region");
         }
         changedSinceSave = in.getLong() != requestedBytes;
         pluggedBytes.set(memory.plugged().bytesIn(start, regionBytes));

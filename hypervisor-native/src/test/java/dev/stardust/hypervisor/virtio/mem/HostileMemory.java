@@ -1,16 +1,17 @@
 package dev.stardust.hypervisor.virtio.mem;
 
-import java.util.BitSet;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
+import static dev.stardust.hypervisor.memory.PluggedBlocks.BLOCK_BYTES;
+
 import dev.stardust.hypervisor.memory.GuestMemory;
-import dev.stardust.hypervisor.virtio.HostileSubject;
-import java.util.List;
 import dev.stardust.hypervisor.memory.MemoryLayout;
-import java.util.Random;
+import dev.stardust.hypervisor.virtio.HostileSubject;
 import dev.stardust.hypervisor.virtio.TestChain;
 import dev.stardust.hypervisor.virtio.TestGuest;
-import static dev.stardust.hypervisor.memory.PluggedBlocks.BLOCK_BYTES;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Random;
 
 /** A virtio-mem device for fuzzing. Its region lies between two others, in memory apart from the driver's rings. */
 public final class HostileMemory implements HostileSubject, MemoryMapper {
@@ -29,13 +30,20 @@ public final class HostileMemory implements HostileSubject, MemoryMapper {
 
     /** Encodes a request. */
     public static byte[] request(int type, long address, int blocks) {
-        return ByteBuffer.allocate(24).order(ByteOrder.LITTLE_ENDIAN).putLong(type).putLong(address).putLong(blocks).array();
+        return ByteBuffer.allocate(24)
+                .order(ByteOrder.LITTLE_ENDIAN)
+                .putLong(type)
+                .putLong(address)
+                .putLong(blocks)
+                .array();
     }
 
     /** Submits a request, and returns the response's type and state. */
     static List<Integer> submit(TestGuest guest, GuestMemory ram, int type, long address, int blocks) {
         ram.putU16(DATA + 24, -1);
-        new TestChain(ram, TestGuest.DESCRIPTORS, DATA, DATA + 64).readable(request(type, address, blocks)).writable(10);
+        new TestChain(ram, TestGuest.DESCRIPTORS, DATA, DATA + 64)
+                .readable(request(type, address, blocks))
+                .writable(10);
         guest.submit(0);
         return List.of(ram.getU16(DATA + 24), ram.getU16(DATA + 32));
     }
@@ -48,7 +56,8 @@ public final class HostileMemory implements HostileSubject, MemoryMapper {
     @Override
     public boolean map(long address, long bytes) {
         if (!outOfSlots) {
-            HostileSubject.expect(mapped.get(block(address), block(address + bytes)).isEmpty(), "a block was mapped twice");
+            HostileSubject.expect(
+                    mapped.get(block(address), block(address + bytes)).isEmpty(), "a block was mapped twice");
             mapped.set(block(address), block(address + bytes));
             HostileSubject.expect(mapped.cardinality() <= allowedBlocks, "more was mapped than requested");
         }
@@ -57,17 +66,23 @@ public final class HostileMemory implements HostileSubject, MemoryMapper {
 
     @Override
     public boolean unmap(long address, long bytes) {
-        if (!outOfSlots) { mapped.clear(block(address), block(address + bytes)); }
+        if (!outOfSlots) {
+            mapped.clear(block(address), block(address + bytes));
+        }
         return !outOfSlots;
     }
 
     private static int block(long address) {
-        HostileSubject.expect(address >= START && address <= START + BYTES && address % BLOCK_BYTES == 0, "invalid address " + address);
+        HostileSubject.expect(
+                address >= START && address <= START + BYTES && address % BLOCK_BYTES == 0,
+                "invalid address " + address);
         return (int) ((address - START) / BLOCK_BYTES);
     }
 
     @Override
-    public MemoryDevice device() { return device; }
+    public MemoryDevice device() {
+        return device;
+    }
 
     @Override
     public void putRequest(int queue, TestChain chain, Random random) {
@@ -87,10 +102,15 @@ public final class HostileMemory implements HostileSubject, MemoryMapper {
         HostileSubject.expect(device.pluggedBytes() == mapped.cardinality() * BLOCK_BYTES, "wrong plugged size");
         for (int block = 0; block < BLOCKS; block++) {
             int state = mapped.get(block) ? MemoryDevice.PLUGGED : MemoryDevice.UNPLUGGED;
-            HostileSubject.expect(submit(guest, ram, MemoryDevice.STATE, START + block * BLOCK_BYTES, 1).equals(List.of(MemoryDevice.ACK, state)), "wrong state of block " + block);
+            HostileSubject.expect(
+                    submit(guest, ram, MemoryDevice.STATE, START + block * BLOCK_BYTES, 1)
+                            .equals(List.of(MemoryDevice.ACK, state)),
+                    "wrong state of block " + block);
         }
     }
 
     @Override
-    public void close() { memory.close(); }
+    public void close() {
+        memory.close();
+    }
 }

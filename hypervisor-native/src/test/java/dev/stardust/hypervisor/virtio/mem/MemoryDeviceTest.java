@@ -1,28 +1,29 @@
 package dev.stardust.hypervisor.virtio.mem;
 
-import org.junit.jupiter.api.AfterEach;
-import dev.stardust.hypervisor.memory.Arrival;
-import dev.stardust.hypervisor.memory.GuestFaultException;
-import dev.stardust.hypervisor.memory.GuestMemory;
-import java.util.HexFormat;
-import java.util.List;
-import java.util.stream.LongStream;
-import org.junit.jupiter.api.Test;
-import dev.stardust.hypervisor.virtio.TestGuest;
-import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertThrows;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertArrayEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 import static dev.stardust.hypervisor.memory.PluggedBlocks.BLOCK_BYTES;
 import static dev.stardust.hypervisor.virtio.mem.HostileMemory.START;
 import static dev.stardust.hypervisor.virtio.mem.MemoryDevice.ACK;
-import static dev.stardust.hypervisor.virtio.mem.MemoryDevice.NACK;
 import static dev.stardust.hypervisor.virtio.mem.MemoryDevice.BUSY;
 import static dev.stardust.hypervisor.virtio.mem.MemoryDevice.ERROR;
+import static dev.stardust.hypervisor.virtio.mem.MemoryDevice.NACK;
 import static dev.stardust.hypervisor.virtio.mem.MemoryDevice.PLUG;
 import static dev.stardust.hypervisor.virtio.mem.MemoryDevice.UNPLUG;
 import static dev.stardust.hypervisor.virtio.mem.MemoryDevice.UNPLUG_ALL;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.hypervisor.memory.Arrival;
+import dev.stardust.hypervisor.memory.GuestFaultException;
+import dev.stardust.hypervisor.memory.GuestMemory;
+import dev.stardust.hypervisor.virtio.TestGuest;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
 
 class MemoryDeviceTest {
     private final HostileMemory host = new HostileMemory();
@@ -31,9 +32,14 @@ class MemoryDeviceTest {
     private final TestGuest guest = new TestGuest(device, memory).start();
 
     @AfterEach
-    void close() { guest.close(); host.close(); }
+    void close() {
+        guest.close();
+        host.close();
+    }
 
-    private int submit(int type, long address, int blocks) { return HostileMemory.submit(guest, memory, type, address, blocks).get(0); }
+    private int submit(int type, long address, int blocks) {
+        return HostileMemory.submit(guest, memory, type, address, blocks).get(0);
+    }
 
     @Test
     void driverPlugsAtMostTheRequestedSize() {
@@ -41,15 +47,27 @@ class MemoryDeviceTest {
         assertTrue(guest.interrupt().drain());
         assertEquals(ACK, submit(PLUG, START, 2));
         assertEquals(NACK, submit(PLUG, START + 2 * BLOCK_BYTES, 2));
-        assertEquals(List.of(ACK, MemoryDevice.MIXED), HostileMemory.submit(guest, memory, MemoryDevice.STATE, START, 3));
-        assertArrayEquals(new long[] {BLOCK_BYTES, 1, START, HostileMemory.BYTES, HostileMemory.BYTES, 4 << 20, 6 << 20, 0}, LongStream.range(0, 8).map(field -> device.readConfig(8 * field, 8)).toArray());
+        assertEquals(
+                List.of(ACK, MemoryDevice.MIXED), HostileMemory.submit(guest, memory, MemoryDevice.STATE, START, 3));
+        assertArrayEquals(
+                new long[] {BLOCK_BYTES, 1, START, HostileMemory.BYTES, HostileMemory.BYTES, 4 << 20, 6 << 20, 0},
+                LongStream.range(0, 8)
+                        .map(field -> device.readConfig(8 * field, 8))
+                        .toArray());
         assertThrows(IllegalArgumentException.class, () -> host.allow(HostileMemory.BLOCKS + 1));
     }
 
     @Test
     void invalidRangesAreRejected() {
         host.allow(8);
-        for (long address : new long[] {0, START - BLOCK_BYTES, START + 4096, START + 15 * BLOCK_BYTES, Long.MIN_VALUE, Long.MAX_VALUE & -BLOCK_BYTES}) {
+        for (long address : new long[] {
+            0,
+            START - BLOCK_BYTES,
+            START + 4096,
+            START + 15 * BLOCK_BYTES,
+            Long.MIN_VALUE,
+            Long.MAX_VALUE & -BLOCK_BYTES
+        }) {
             assertEquals(ERROR, submit(PLUG, address, 2));
         }
         assertEquals(ERROR, submit(PLUG, START, 0));
@@ -74,7 +92,9 @@ class MemoryDeviceTest {
     void memoryStaysPluggedDuringLazyLoading() {
         memory.arrivesBy(new Arrival() {
             @Override
-            public boolean isWhole() { return false; }
+            public boolean isWhole() {
+                return false;
+            }
 
             @Override
             public void close() {}
