@@ -8,8 +8,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Generates a machine's ACPI tables (ACPI specification 6.5, chapter 5.2): RSDP, XSDT, FADT, MADT, DSDT, an SRAT with several sockets and, with fixed
- * ACPI hardware, a FACS. Without a BIOS they are placed at 0xe0000, a reserved area where guests search for the RSDP.
+ * Generates a machine's ACPI tables (ACPI specification 6.5, chapter 5.2): RSDP, XSDT, FADT, MADT, DSDT, an SRAT with
+ * several sockets and, with fixed ACPI hardware, a FACS. Without a BIOS they are placed at 0xe0000, a reserved area
+ * where guests search for the RSDP.
  */
 public final class AcpiTables {
     private static final int START = 0xe0000;

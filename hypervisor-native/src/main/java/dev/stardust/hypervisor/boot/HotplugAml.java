@@ -29,7 +29,9 @@ import java.util.stream.IntStream;
 /**
  * Generates the part of the DSDT that drives the {@link HotplugController}.
  *
- * <p>An empty device slot is not in the namespace, so it costs no boot time. On the slot's first use, a method loads a table that defines it. The definition then stays, because Linux keeps the platform device of an ejected LNRO0005 anyway. The guest releases and reuses a slot by unbinding and binding its virtio-mmio driver.
+ * <p>An empty device slot is not in the namespace, so it costs no boot time. On the slot's first use, a method loads a
+ * table that defines it. The definition then stays, because Linux keeps the platform device of an ejected LNRO0005
+ * anyway. The guest releases and reuses a slot by unbinding and binding its virtio-mmio driver.
  */
 final class HotplugAml {
     /** The method that handles a hotplug event. */

@@ -4,7 +4,9 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * Generates the content of the ACPI table that assigns vCPUs and RAM to NUMA nodes (ACPI specification 6.5, 5.2.16). The virtio-mem regions are omitted: their devices report the node, and a range above 4 GiB would make Linux reserve 64 MiB for bounce buffers.
+ * Generates the content of the ACPI table that assigns vCPUs and RAM to NUMA nodes (ACPI specification 6.5, 5.2.16).
+ * The virtio-mem regions are omitted: their devices report the node, and a range above 4 GiB would make Linux reserve
+ * 64 MiB for bounce buffers.
  */
 final class Srat {
     static final int REVISION = 3;

@@ -4,9 +4,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Writes a vCPU's position in the CPU topology into its CPUID leaves. Each package consists of single-threaded
- * cores that share the last-level cache. The high bits of an APIC id select the package. See Intel SDM volume 2, CPUID leaves 1, 4 and
- * 0xb, and AMD APM volume 3, appendix E.
+ * Writes a vCPU's position in the CPU topology into its CPUID leaves. Each package consists of single-threaded cores
+ * that share the last-level cache. The high bits of an APIC id select the package. See Intel SDM volume 2, CPUID leaves
+ * 1, 4 and 0xb, and AMD APM volume 3, appendix E.
  *
  * @param id the vCPU's APIC id
  * @param vcpus the number of cores in a package

@@ -14,9 +14,11 @@ import java.util.TreeMap;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * Registers a memory block with KVM and tracks dirty pages. It merges the guest's writes, which the kernel logs, with the writes of emulated devices, which the kernel does not see.
+ * Registers a memory block with KVM and tracks dirty pages. It merges the guest's writes, which the kernel logs, with
+ * the writes of emulated devices, which the kernel does not see.
  *
- * <p>Each region has one slot. The virtio-mem regions have slots only for their plugged ranges, so the rest costs no kernel memory and the guest cannot fill it.
+ * <p>Each region has one slot. The virtio-mem regions have slots only for their plugged ranges, so the rest costs no
+ * kernel memory and the guest cannot fill it.
  */
 final class MemorySlots {
     /** The slot of the BIOS ROM. The RAM slots follow it. */
@@ -80,7 +82,8 @@ final class MemorySlots {
     }
 
     /**
-     * Unmaps a part of the virtio-mem regions. No vCPU may be in the guest: KVM cannot shrink a slot, so the rest of the slot is briefly unmapped too.
+     * Unmaps a part of the virtio-mem regions. No vCPU may be in the guest: KVM cannot shrink a slot, so the rest of
+     * the slot is briefly unmapped too.
      *
      * @return false if a slot must be split and none is free
      */

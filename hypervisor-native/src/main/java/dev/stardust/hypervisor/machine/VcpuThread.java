@@ -119,7 +119,8 @@ final class VcpuThread {
     }
 
     /**
-     * Keeps the thread out of KVM_RUN until {@link #unblock}. Unlike parking, this does not wait for the exit handler, so the caller may hold a device's lock.
+     * Keeps the thread out of KVM_RUN until {@link #unblock}. Unlike parking, this does not wait for the exit handler,
+     * so the caller may hold a device's lock.
      */
     void block() {
         turnstile.acquireUninterruptibly();
@@ -256,8 +257,8 @@ final class VcpuThread {
     }
 
     /**
-     * Clears the exit request of {@link #block}, or of a PARK that was replaced by RUN before this thread saw it. Otherwise the vCPU could
-     * not enter the guest.
+     * Clears the exit request of {@link #block}, or of a PARK that was replaced by RUN before this thread saw it.
+     * Otherwise the vCPU could not enter the guest.
      */
     private void clearStaleExitRequest() {
         lock.lock();

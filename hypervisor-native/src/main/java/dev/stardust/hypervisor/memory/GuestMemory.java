@@ -256,8 +256,8 @@ public final class GuestMemory implements AutoCloseable {
     }
 
     /**
-     * Like {@link #discard}, for a guest that does not rely on zeros: the pages may read as in the base afterwards. Unlike
-     * {@code discard}, this also frees small and scattered ranges of a clone.
+     * Like {@link #discard}, for a guest that does not rely on zeros: the pages may read as in the base afterwards.
+     * Unlike {@code discard}, this also frees small and scattered ranges of a clone.
      *
      * @return bytes given back, or 0
      * @throws GuestFaultException if the range is not in RAM

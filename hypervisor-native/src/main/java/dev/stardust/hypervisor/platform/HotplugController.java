@@ -1,7 +1,8 @@
 package dev.stardust.hypervisor.platform;
 
 /**
- * The registers through which the guest's ACPI code learns of added and removed hardware. Each is a 32-bit mask of slots or vCPUs. Thread-safe.
+ * The registers through which the guest's ACPI code learns of added and removed hardware. Each is a 32-bit mask of
+ * slots or vCPUs. Thread-safe.
  *
  * <pre>
  *   +0   occupied device slots

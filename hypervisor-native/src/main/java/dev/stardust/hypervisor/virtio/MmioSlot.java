@@ -4,7 +4,8 @@ import dev.stardust.hypervisor.platform.BusDevice;
 import java.util.concurrent.locks.StampedLock;
 
 /**
- * The registers of a virtio-mmio device that can be attached and detached while vCPUs access them. An empty slot shows device id 0, which drivers skip (virtio 1.2, section 4.2.2.2).
+ * The registers of a virtio-mmio device that can be attached and detached while vCPUs access them. An empty slot shows
+ * device id 0, which drivers skip (virtio 1.2, section 4.2.2.2).
  */
 public final class MmioSlot implements BusDevice {
     /** Keeps a vCPU from using the descriptors of a detached transport, whose numbers may have been reused. */

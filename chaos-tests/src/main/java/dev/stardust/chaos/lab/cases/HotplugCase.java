@@ -21,7 +21,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Adds a vCPU, memory and devices to a Linux guest with two sockets, copies the running guest to another machine with the dirty log, and removes them there. The guest's script does the work of the guest agent.
+ * Adds a vCPU, memory and devices to a Linux guest with two sockets, copies the running guest to another machine with
+ * the dirty log, and removes them there. The guest's script does the work of the guest agent.
  */
 final class HotplugCase implements LinuxCase {
     private static final long MIB = 1 << 20;

@@ -17,9 +17,11 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * A virtio memory device (virtio 1.2, section 5.15) for the region of one NUMA node. The host requests a size, and the driver chooses which blocks to plug or unplug. It cannot plug more than the requested size.
+ * A virtio memory device (virtio 1.2, section 5.15) for the region of one NUMA node. The host requests a size, and the
+ * driver chooses which blocks to plug or unplug. It cannot plug more than the requested size.
  *
- * <p>The plugged blocks are not in this device's state. The machine restores them before any device, because queues may lie in them.
+ * <p>The plugged blocks are not in this device's state. The machine restores them before any device, because queues may
+ * lie in them.
  */
 public final class MemoryDevice implements VirtioDevice {
     static final int DEVICE_ID = 24;
@@ -238,7 +240,7 @@ public final class MemoryDevice implements VirtioDevice {
         ByteBuffer in = ByteBuffer.wrap(state).order(LE);
         if (state.length != STATE_BYTES || in.getInt() != STATE_VERSION || in.getLong() != start) {
             throw new IllegalArgumentException(
-                    "the saved state of a virtio-mem device is damaged, has an unknown version or is for another region");
+                    "the saved state of a virtio-mem device is invalid or belongs to another region");
         }
         changedSinceSave = in.getLong() != requestedBytes;
         pluggedBytes.set(memory.plugged().bytesIn(start, regionBytes));
