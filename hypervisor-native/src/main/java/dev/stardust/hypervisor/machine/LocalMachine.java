@@ -83,6 +83,11 @@ public interface LocalMachine extends Machine {
     /** Stops dirty page tracking and discards uncollected entries. */
     void stopDirtyLog();
 
+    /** Whether dirty pages are found by hashing. The final round then reports every touched page. */
+    default boolean logsByHash() {
+        return false;
+    }
+
     /**
      * Adds to {@code into} the pages that may have been written since the last call, or since tracking started. The
      * guest may keep running. A concurrent write is reported by this call or a later one, at the latest by the call

@@ -1,5 +1,6 @@
 package dev.stardust.vm.bundle;
 
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.Hardware;
 import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.vm.spec.Shape;
@@ -442,7 +443,7 @@ public record PackedVm(
             all.add(new Part(vm.extras().regions().manifest(), maxMib << 20));
         }
         if (hasMemory()) {
-            if (vm.hypervisor() == Hypervisor.QEMU) {
+            if (vm.hypervisor().has(Capability.LARGE_STATE)) {
                 all.add(new Part(vm.state(), MOST_STATE_BYTES));
             }
             all.add(new Part(vm.memory(), (long) vm.mappedMib() << 20));
@@ -459,7 +460,7 @@ public record PackedVm(
     /** Returns the VM's distinct chunks, in the order in which starting the VM needs them. */
     Set<ChunkId> chunks(ChunkSource source) throws IOException {
         Set<ChunkId> all = new LinkedHashSet<>();
-        if (hasMemory() && vm.hypervisor() == Hypervisor.KVM) {
+        if (hasMemory() && !vm.hypervisor().has(Capability.LARGE_STATE)) {
             all.add(ChunkId.ofHex(vm.state()));
         }
         for (Part part : parts()) {

@@ -4,7 +4,6 @@ import dev.stardust.chunk.manifest.PageRuns;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.vm.disk.BaseExport;
-import dev.stardust.vm.qemu.QemuMachine;
 import dev.stardust.vm.worker.HostedMachine;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -119,7 +118,7 @@ final class MemoryRounds implements AutoCloseable {
             return;
         }
         collect();
-        if (machine instanceof QemuMachine qemu && qemu.logsByHash()) {
+        if (machine.logsByHash()) {
             if (machine.memory().file() >= 0) {
                 file.addWritten(pages); // The hash log may miss a page that the guest has since released.
             }

@@ -1,5 +1,6 @@
 package dev.stardust.vm.export;
 
+import dev.stardust.vm.driver.Capability;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.hypervisor.libc.HostSystem;
@@ -11,7 +12,6 @@ import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.disk.BaseExport.Reply;
 import dev.stardust.vm.disk.BaseExport.Taken;
-import dev.stardust.vm.qemu.QemuMachine;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.MemoryTransfer;
 import dev.stardust.vm.worker.WorkerCodec;
@@ -155,7 +155,7 @@ final class VmExport {
     }
 
     private MachineState stateAndMemory(JsonNode args, Machine machine) throws IOException {
-        if (machine instanceof QemuMachine) {
+        if (vm.spec().hypervisor().has(Capability.CHILD_PROCESS)) {
             // These can run in parallel: QEMU's migration sends RAM first, so saving devices does not write to RAM.
             MemoryRounds last = lastRound(args);
             CompletableFuture<MachineState> state = machine.saveState().toCompletableFuture();

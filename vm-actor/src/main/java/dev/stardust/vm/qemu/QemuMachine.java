@@ -259,7 +259,7 @@ public final class QemuMachine implements ExtensibleMachine {
         life.operate("stop tracking the dirty pages of", this::closeDirtyLog);
     }
 
-    /** Whether dirty pages are found by hashing. The final round then reports every touched page. */
+    @Override
     public boolean logsByHash() {
         return life.operate("query the dirty page tracking of", () -> dirty instanceof DirtyByHash);
     }

@@ -1,5 +1,6 @@
 package dev.stardust.vm.snapshot;
 
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.DiskData;
@@ -23,7 +24,6 @@ import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.TouchedPages;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.disk.BaseExport;
-import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.StoredSave;
 import dev.stardust.vm.spec.VolumeMount;
@@ -137,7 +137,7 @@ final class SnapshotWriter {
      */
     private String state(Export export, ResolvedSpec vm, ChunkSink sink) throws IOException {
         byte[] state = export.state().bytes();
-        if (host.assigned(vm).hypervisor() == Hypervisor.QEMU) {
+        if (host.assigned(vm).hypervisor().has(Capability.LARGE_STATE)) {
             Path file = Files.write(export.folder().resolve("state"), state);
             try (DiskData data = RawFile.ofFile(file)) {
                 return new ImageImporter(sink)

@@ -1,5 +1,6 @@
 package dev.stardust.vm.start;
 
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
@@ -179,7 +180,7 @@ public final class SavedMemories {
      */
     MachineState state(SavedState saved, Hypervisor savedBy) throws IOException {
         ChunkId id = ChunkId.ofHex(saved.deviceState());
-        return new MachineState(savedBy == Hypervisor.QEMU ? whole(chunks.whole(id)) : chunks.fetch(id));
+        return new MachineState(savedBy.has(Capability.LARGE_STATE) ? whole(chunks.whole(id)) : chunks.fetch(id));
     }
 
     private byte[] whole(Manifest manifest) throws IOException {

@@ -84,7 +84,7 @@ class IncrementalExportTest {
                 Devices.NONE,
                 null,
                 "");
-        vm = new HostedMachine(spec, BuiltMachine.of(machine, List.of()));
+        vm = new HostedMachine(spec, BuiltMachine.of(machine, List.of(), null));
     }
 
     @AfterEach
@@ -156,7 +156,7 @@ class IncrementalExportTest {
                 case STORING_FAILS -> export("failed", parent, this::work);
                 case PARENT_DELETED -> snapshot("deleted", parent, this::work);
                 case MIGRATION_CANCELLED -> vm.claimDirtyLog().close();
-                case HOTPLUG -> vm.reassign(vm.spec().named("a", 1), 0);
+                case HOTPLUG -> vm.changed(vm.spec().named("a", 1), List.of());
             }
             work();
             assertEquals(
