@@ -16,6 +16,7 @@ public final class Benches {
         all.put("cluster", new ClusterCommand());
         all.put("copy", new CopyCommand());
         all.put("exits", new ExitsCommand());
+        all.put("hotplug", new HotplugCommand());
         all.put("memory", new MemoryBenchCommand());
         all.put("migrate", new MigrateCommand());
         all.put("podman", new PodmanCommand());

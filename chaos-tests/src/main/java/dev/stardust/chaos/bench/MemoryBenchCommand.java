@@ -224,19 +224,7 @@ final class MemoryBenchCommand implements Callable<Integer> {
         return cluster.client(node).ask(Memories.SHOW, null, vm).shutdownBytes();
     }
 
-    /** Runs a command in this JVM, so that the times include no JVM start. */
     private String stardust(String... arguments) {
-        Map<String, String> environment = new HashMap<>(System.getenv());
-        environment.put("STARDUST_NODE", node.address() + ":" + node.portBase());
-        environment.put("STARDUST_TOKEN_FILE", cluster.tokenFile().toString());
-        ByteArrayOutputStream out = new ByteArrayOutputStream();
-        ByteArrayOutputStream err = new ByteArrayOutputStream();
-        if (Main.runTyped(new CliContext(Path.of(""), environment, InputStream.nullInputStream(), out, err), arguments)
-                != 0) {
-            throw new ToolException(
-                    ToolException.INTERNAL,
-                    "'" + String.join(" ", arguments) + "' failed: " + err.toString(StandardCharsets.UTF_8));
-        }
-        return out.toString(StandardCharsets.UTF_8);
+        return new InProcessCli(cluster, node).run(arguments);
     }
 }

@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * Measures save and restore of the test guest under libvirt. It uses the driver embedded in virsh with a private
+ * Runs a domain named {@code peer} under libvirt, and measures save and restore of the test guest. It uses the driver embedded in virsh with a private
  * directory, so the host's libvirt is not affected.
  */
 final class Virsh implements AutoCloseable {
@@ -44,7 +44,7 @@ final class Virsh implements AutoCloseable {
     private final Process process;
     private int asked;
 
-    /** @param folder contains {@code guest.elf} and {@code disk.img} */
+    /** @param folder for {@link #measure}, it contains {@code guest.elf} and {@code disk.img} */
     Virsh(Path folder) throws IOException {
         this.folder = folder;
         output = folder.resolve("virsh.out");
@@ -79,7 +79,7 @@ final class Virsh implements AutoCloseable {
     }
 
     /** Runs a virsh command and returns the duration that virsh reports, in milliseconds. */
-    private double execute(String line) throws IOException {
+    double execute(String line) throws IOException {
         process.getOutputStream().write((line + "\n").getBytes(StandardCharsets.UTF_8));
         process.getOutputStream().flush();
         asked++;

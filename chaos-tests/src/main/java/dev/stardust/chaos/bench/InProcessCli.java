@@ -1,0 +1,30 @@
+package dev.stardust.chaos.bench;
+
+import java.io.ByteArrayOutputStream;
+import dev.stardust.ops.cli.CliContext;
+import java.util.HashMap;
+import java.io.InputStream;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.Main;
+import java.util.Map;
+import java.nio.file.Path;
+import java.nio.charset.StandardCharsets;
+import dev.stardust.chaos.ToolException;
+/** Runs commands against a node from this JVM, so that their times include no JVM start. */
+record InProcessCli(LocalCluster cluster, LocalCluster.Member node) {
+    /** Returns the output, or throws if the command fails. */
+    String run(String... arguments) {
+        Map<String, String> environment = new HashMap<>(System.getenv());
+        environment.put("STARDUST_NODE", node.address() + ":" + node.portBase());
+        environment.put("STARDUST_TOKEN_FILE", cluster.tokenFile().toString());
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        ByteArrayOutputStream err = new ByteArrayOutputStream();
+        if (Main.runTyped(new CliContext(Path.of(""), environment, InputStream.nullInputStream(), out, err), arguments)
+                != 0) {
+            throw new ToolException(
+                    ToolException.INTERNAL,
+                    "'" + String.join(" ", arguments) + "' failed: " + err.toString(StandardCharsets.UTF_8));
+        }
+        return out.toString(StandardCharsets.UTF_8);
+    }
+}

@@ -1,0 +1,44 @@
+package dev.stardust.chaos.lab;
+
+import dev.stardust.vm.initramfs.CpioWriter;
+import java.nio.file.Files;
+import java.io.IOException;
+import java.util.List;
+import java.nio.file.Path;
+import java.nio.charset.StandardCharsets;
+/** Writes an initramfs with BusyBox and the virtio drivers, but no agent. Internal: not part of the supported API. */
+public final class BusyboxInitrd {
+    private static final List<String> DRIVERS = List.of("virtio_pci", "virtio_blk", "virtio_net", "virtio_mem", "virtio_balloon", "virtiofs");
+    private static final String INIT = """
+            #!/bin/busybox sh
+            /bin/busybox --install -s /bin
+            mount -t proc p /proc; mount -t sysfs s /sys; mount -t devtmpfs d /dev; mount -t tmpfs -o size=1g t /tmp
+            for module in %s; do insmod /$module.ko; done
+            %s
+            """;
+
+    private BusyboxInitrd() {}
+
+    /**
+     * Writes the archive.
+     *
+     * @param script the shell commands that init runs after it has loaded the drivers
+     * @param programs static programs for {@code /bin}
+     */
+    public static void write(LabLinux linux, Path file, String script, Path... programs) throws IOException {
+        List<String> modules = linux.modules().loadOrder(DRIVERS);
+        try (CpioWriter cpio = new CpioWriter(Files.newOutputStream(file))) {
+            for (String name : List.of("bin", "dev", "proc", "sys", "tmp", "mnt")) {
+                cpio.folder(name);
+            }
+            cpio.program("bin/busybox", Files.readAllBytes(linux.busybox()));
+            cpio.program("init", INIT.formatted(String.join(" ", modules), script).getBytes(StandardCharsets.US_ASCII));
+            for (Path program : programs) {
+                cpio.program("bin/" + program.getFileName(), Files.readAllBytes(program));
+            }
+            for (String name : modules) {
+                cpio.file(name + ".ko", linux.modules().content(name));
+            }
+        }
+    }
+}
