@@ -19,6 +19,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("linux-portable")
 @ExtendWith(PortableNodes.Pair.class)
 class PortableDeployTest {
+    private static final String BOOT_ID = "cat /proc/sys/kernel/random/boot_id";
+
     private static PortableNodes pair;
 
     @TempDir
@@ -58,8 +60,9 @@ class PortableDeployTest {
         deploy(vm("web", "96MiB") + vm("old", "96MiB")).ok();
         pair.awaitReady("web");
         pair.awaitReady("old");
-        pair.shell("web", "echo disk >/kept; echo volume >/data/kept"); // Not synced: the shutdown must flush it.
+        pair.shell("web", "echo disk >/kept; echo volume >/data/kept"); // Not synced: a shutdown must flush it.
         long oldBegan = began("old");
+        String boot = pair.shell("web", BOOT_ID);
 
         Answer same = deploy(vm("web", "96MiB") + vm("old", "96MiB")).ok();
         assertFalse(same.err().contains("restart"), same::toString);
@@ -68,7 +71,7 @@ class PortableDeployTest {
         Answer changed = deploy(vm("web", "128MiB") + "    diskSize: 12GiB\n" + vm("late", "96MiB"))
                 .ok();
         assertTrue(
-                changed.err().contains("restarting web (changed: diskSize, memory); it keeps its disk\n"),
+                changed.err().contains("updating web without a restart (changed: diskSize, memory)\n"),
                 changed::toString);
         assertTrue(changed.err().contains("old is no longer in the file and is left unchanged"), changed::toString);
         pair.awaitReady("web");
@@ -80,6 +83,13 @@ class PortableDeployTest {
         deploy(vm("web", "128MiB") + "    diskSize: 11GiB\n")
                 .refused(6, "cannot shrink a disk of VM web from 12288 MiB");
         assertTrue(Math.abs(began("old") - oldBegan) < 2_000, "the VM omitted from the file must keep running");
+
+        pair.cli().run("update", "web", "--cpus", "2").ok();
+        String file = vm("web", "128MiB") + "    diskSize: 12GiB\n";
+        String plan = deploy(file, "--dry-run").ok().out();
+        assertTrue(plan.matches("(?s).*\nweb +live +\\S+ +cpus \\(drift\\)\n.*"), plan);
+        deploy(file).ok();
+        assertEquals(boot + "1\n", pair.shell("web", BOOT_ID + "; nproc"));
 
         Answer fresh = deploy(vm("web", "128MiB") + "    diskSize: 12GiB\n", "--prune", "--fresh-disk", "web")
                 .ok();

@@ -84,6 +84,36 @@ class PortableUpkeepTest {
         operator.out("rm --force web");
     }
 
+    @Test
+    @Tag("soak")
+    void aResizedVmKeepsItsSizeWhenItFailsOverFromAnOlderSnapshot() throws Exception {
+        operator.with(
+                        "deploy",
+                        "name: grown\nvms:\n- {" + VM
+                                + "name: grown, diskSize: 1GiB, restart: always, restartFrom: snapshot, snapshots: {every: 1h}, command: [sleep, '1000']}")
+                .ok();
+        operator.await("/vms/grown", "ready", "true");
+        operator.shell("grown", "echo kept >/kept; sync");
+        operator.out("snapshot create grown");
+        operator.out("update grown --cpus 2 --memory 256MiB --disk-size 2GiB");
+        operator.out("device add grown --disk 16MiB");
+        operator.awaitFailoverReady("grown");
+
+        Member doomed = nodes.member("node-3");
+        LocalCluster.killHost(doomed);
+        operator.await("/vms/grown", "epoch", "2");
+        operator.await("/vms/grown", "ready", "true");
+        nodes.start(doomed);
+
+        assertEquals("256", operator.of("grown", "memoryMib"));
+        assertEquals("2\nkept\n4194304\n32768\n", operator.shell("grown", "nproc; cat /kept /sys/block/vd[ab]/size"));
+        LocalCluster.await(
+                "node-3 has removed its copy",
+                Operator.LIMIT_MS,
+                () -> !Files.exists(doomed.data().resolve("vms/grown")));
+        operator.out("deployment rm --force grown");
+    }
+
     private static void awaitHealthy() {
         LocalCluster.await("VM web is healthy", Operator.LIMIT_MS, () -> operator.of("web", "health")
                 .equals("healthy"));

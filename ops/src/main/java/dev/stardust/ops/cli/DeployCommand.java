@@ -23,7 +23,7 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         description = {
             "Create or update the VMs described in a deployment file.",
-            "When you deploy a file again, VMs that already match it are left alone. The others are"
+            "When you deploy a file again, VMs that already match it are left alone. Changes of size and devices are applied live where possible. Other VMs are"
                     + " restarted and keep their disks, volumes and addresses. Restarts are announced before they"
                     + " happen."
         },
@@ -109,7 +109,18 @@ final class DeployCommand implements Callable<Integer> {
     }
 
     private static String what(Change change) {
-        List<String> differences = new ArrayList<>(change.differences());
+        List<String> differences = new ArrayList<>();
+        change.differences().forEach(field -> differences.add(annotated(change, field)));
+        if (change.needsRestart() != null) {
+            change.needsRestart().keySet().stream()
+                    .filter(field -> !change.differences().contains(field))
+                    .forEach(field -> differences.add(annotated(change, field)));
+        }
+        if (change.drift() != null) {
+            change.drift().stream()
+                    .filter(field -> !change.differences().contains(field))
+                    .forEach(field -> differences.add(field + " (drift; kept)"));
+        }
         if (change.freshDisk()) {
             differences.add("fresh disk");
         }
@@ -117,6 +128,18 @@ final class DeployCommand implements Callable<Integer> {
             differences.add("older image");
         }
         return change.change().equals("gone") ? "left unchanged" : String.join(", ", differences);
+    }
+
+    private static String annotated(Change change, String field) {
+        List<String> notes = new ArrayList<>();
+        if (change.drift() != null && change.drift().contains(field)) {
+            notes.add("drift");
+        }
+        if (change.needsRestart() != null && !change.needsRestart().isEmpty()) {
+            String reason = change.needsRestart().get(field);
+            notes.add(reason == null ? "live" : "restart: " + reason);
+        }
+        return notes.isEmpty() ? field : field + " (" + String.join("; ", notes) + ")";
     }
 
     /** Warns about a change that affects an existing VM. */
@@ -127,6 +150,9 @@ final class DeployCommand implements Callable<Integer> {
                     + vm + "' switches to the new image and discards the data that the VM wrote");
         }
         switch (change.change()) {
+            case "live" ->
+                err.println("updating " + vm + " without a restart (changed: " + String.join(", ", change.differences())
+                        + ")");
             case "restart" ->
                 err.println("restarting " + vm
                         + (change.differences().isEmpty()

@@ -97,14 +97,14 @@ final class RunCommand implements Callable<Integer> {
             names = "--max-cpus",
             paramLabel = "N",
             description =
-                    "Let 'stardust update' add vCPUs up to this total (default: at least 8). Must come before IMAGE.")
+                    "Let 'stardust update' add vCPUs up to this total (default: twice --cpus, at least 8). Must come before IMAGE.")
     private Integer maxCpus;
 
     @Option(
             names = "--max-memory",
             paramLabel = "SIZE",
             description =
-                    "Let 'stardust update' add memory up to this total (default: at least 2GiB). Must come before IMAGE.")
+                    "Let 'stardust update' add memory up to this total (default: twice --memory, but 2GiB to 64GiB more). Must come before IMAGE.")
     private String maxMemory;
 
     @Option(

@@ -54,7 +54,13 @@ public final class Keepers implements AutoCloseable {
             fence.watch(() -> member.registry().voters().size());
             components.add(fence);
         }
-        components.add(new Caretaker(member.identity().hostId(), member.catalog(), member.hostDesk(), events));
+        LargerDisks disks = new LargerDisks(() -> member);
+        components.add(new Caretaker(
+                member.identity().hostId(),
+                member.catalog(),
+                member.hostDesk(),
+                events,
+                vm -> member.withFiles(() -> disks.afterFailover(vm))));
         collector = new Collector(member.registry(), member.catalog(), member.hosts(), events);
         components.add(collector);
         components.add(new VoterReconciler(member.registry(), member.catalog(), events));

@@ -7,8 +7,10 @@ import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.scheduler.actor.DiskResize;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.VmSpec;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -91,6 +93,26 @@ public final class LargerDisks implements ResolvedSpec.Sizes {
         if (restored.first() == null || restored.revision() == null) {
             return restored;
         }
+        List<ResolvedSpec.Disk> disks = grownDisks(restored);
+        if (restored.spec().disks().equals(disks)) {
+            return restored;
+        }
+        VmEntry growing = restored.running(restored.revision().growing(disks));
+        return restored.spec().base() == null ? growing.updated() : growing;
+    }
+
+    /** Returns a VM that failed over from a snapshot with the disk sizes that it had reached since. Blocks. */
+    public VmEntry afterFailover(VmEntry vm) {
+        boolean mayHaveGrown = vm.hasDrifted(SpecChange.DISK_SIZE)
+                || (vm.revision() != null && vm.revision().grownDisks() == null);
+        if (vm.first() == null || vm.ruled().from() != Rules.Origin.SNAPSHOT || !mayHaveGrown) {
+            return vm;
+        }
+        List<ResolvedSpec.Disk> disks = grownDisks(vm);
+        return disks.equals(vm.spec().disks()) ? vm : vm.with(SpecChange.withResourcesOf(vm.spec(), vm.spec(), disks));
+    }
+
+    private List<ResolvedSpec.Disk> grownDisks(VmEntry restored) {
         List<ResolvedSpec.Disk> disks = new ArrayList<>(restored.spec().disks());
         for (int i = 0; i < Math.min(disks.size(), restored.first().disks().size()); i++) {
             ResolvedSpec.Disk has = disks.get(i);
@@ -100,11 +122,7 @@ public final class LargerDisks implements ResolvedSpec.Sizes {
                 disks.set(i, has.savedAs(larger(has.manifest(), bytes)));
             }
         }
-        if (disks.equals(restored.spec().disks())) {
-            return restored;
-        }
-        VmEntry growing = restored.running(restored.revision().growing(disks));
-        return restored.spec().base() == null ? growing.updated() : growing;
+        return disks;
     }
 
     /** Returns the manifest of a disk that holds only zeros. Blocks. */

@@ -187,11 +187,31 @@ public final class Deployments {
     /**
      * The change that a deploy makes to one VM.
      *
-     * @param change {@code new}, {@code same}, {@code restart}, {@code gone} or {@code stop}
+     * @param change {@code new}, {@code same}, {@code live}, {@code restart}, {@code gone} or {@code stop}
      * @param differences the fields that change, named as in deployment files
      * @param freshDisk whether the VM loses the data that it wrote to its disks
      * @param olderImage whether the VM keeps a disk from an image that the file no longer refers to
+     * @param needsRestart the reason for each field that cannot change live; missing unless the size or devices of a running Linux VM change
+     * @param drift the fields that differ from the file because of {@code update} or {@code device}; missing if there are none
      */
     public record Change(
-            String vm, String change, String host, boolean freshDisk, boolean olderImage, List<String> differences) {}
+            String vm,
+            String change,
+            String host,
+            boolean freshDisk,
+            boolean olderImage,
+            List<String> differences,
+            Map<String, String> needsRestart,
+            List<String> drift) {
+        /** Creates a change without restart reasons or drift. */
+        public Change(
+                String vm,
+                String change,
+                String host,
+                boolean freshDisk,
+                boolean olderImage,
+                List<String> differences) {
+            this(vm, change, host, freshDisk, olderImage, differences, null, null);
+        }
+    }
 }

@@ -147,6 +147,10 @@ public final class Vms {
      * @param upToDate whether it runs the revision that its deployment wants; missing without a deployment
      * @param outdated the fields in which it differs from the revision that it boots next; missing if there are
      *     none
+     * @param maxCpus its hotplug limit for vCPUs; missing for the default
+     * @param maxMemoryMib its hotplug limit for memory; missing for the default
+     * @param sockets the vCPUs and memory of each socket; missing if it has only one
+     * @param drift the fields that {@code update} or {@code device} changed since the last deploy; missing if there are none
      */
     public record Details(
             @JsonUnwrapped Vm vm,
@@ -155,7 +159,23 @@ public final class Vms {
             String id,
             Integer revision,
             Boolean upToDate,
-            List<String> outdated) {
+            List<String> outdated,
+            Integer maxCpus,
+            Integer maxMemoryMib,
+            List<CpuSocket> sockets,
+            List<String> drift) {
+        /** Details with the default hotplug limits. */
+        public Details(
+                Vm vm,
+                Made made,
+                Boolean remove,
+                String id,
+                Integer revision,
+                Boolean upToDate,
+                List<String> outdated) {
+            this(vm, made, remove, id, revision, upToDate, outdated, null, null, null, null);
+        }
+
         /** Details without an id or a revision. */
         public Details(Vm vm, Made made, Boolean remove) {
             this(vm, made, remove, null, null, null, null);
@@ -242,6 +262,9 @@ public final class Vms {
      * @param faults the number of protocol violations by the guest's driver
      */
     public record Device(String name, boolean stopped, long faults, String lastFault, Metrics metrics) {}
+
+    /** A CPU socket of a VM, with the memory of its NUMA node. */
+    public record CpuSocket(int cpus, int memoryMib) {}
 
     /** The metrics of a virtual device, by name. */
     public record Metrics(Map<String, Long> counters, Map<String, Long> gauges, JsonNode latencies) {}

@@ -24,6 +24,7 @@ import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.scheduler.actor.DeploymentPlan;
 import dev.stardust.scheduler.actor.DiskResize;
 import dev.stardust.scheduler.actor.Leader;
+import dev.stardust.scheduler.actor.LiveChanges;
 import dev.stardust.scheduler.actor.VmChange;
 import dev.stardust.vm.catalog.CpuBaseline;
 import dev.stardust.vm.catalog.HostEntry;
@@ -89,27 +90,35 @@ final class DeploymentRoutes {
     private CompletionStage<Plan> plan(Call<String> file, boolean keeps) {
         DeploymentSpec spec = parse(name(file), file.body(), Map.of());
         Revision revision = revision(file);
-        return resolved(spec, spec.name(), "", null).thenCompose(wanted -> {
-            DeploymentPlan plan = DeploymentPlan.of(
-                    wanted.picture(), spec.name(), wanted.vms(), options(spec, wanted, revision, null, Set.of()));
-            Plan told = describe(wanted.picture(), spec.name(), plan.changes());
-            if (!keeps) {
-                return CompletableFuture.completedStage(told);
-            }
-            wanted.picture().requireUpgraded();
-            revision.text(); // Rejects a file that is too large to store.
-            String lease = "plan-" + plan.id();
-            return node.get()
-                    .catalog()
-                    .change(
-                            "storing a plan",
-                            picture -> new dev.stardust.cluster.registry.Change<>(
-                                    List.of(),
-                                    List.of(
-                                            new Op.LeaseRenew(lease, PLAN_LIFE_MS),
-                                            new Op.Put(Kind.PLANS.key(plan.id()), Kind.PLANS.write(revision), lease)),
-                                    new Plan(told.deployment(), told.changes(), null, null, null, plan.id())));
-        });
+        return resolved(spec, spec.name(), "", null)
+                .thenCompose(wanted -> withLiveChanges(spec, wanted, revision, Set.of()))
+                .thenCompose(wanted -> {
+                    DeploymentPlan plan = DeploymentPlan.of(
+                            wanted.picture(),
+                            spec.name(),
+                            wanted.vms(),
+                            options(spec, wanted, revision, null, Set.of()));
+                    Plan told = describe(wanted, spec.name(), plan.changes());
+                    if (!keeps) {
+                        return CompletableFuture.completedStage(told);
+                    }
+                    wanted.picture().requireUpgraded();
+                    revision.text(); // Rejects a file that is too large to store.
+                    String lease = "plan-" + plan.id();
+                    return node.get()
+                            .catalog()
+                            .change(
+                                    "storing a plan",
+                                    picture -> new dev.stardust.cluster.registry.Change<>(
+                                            List.of(),
+                                            List.of(
+                                                    new Op.LeaseRenew(lease, PLAN_LIFE_MS),
+                                                    new Op.Put(
+                                                            Kind.PLANS.key(plan.id()),
+                                                            Kind.PLANS.write(revision),
+                                                            lease)),
+                                            new Plan(told.deployment(), told.changes(), null, null, null, plan.id())));
+                });
     }
 
     private CompletionStage<Plan> apply(String id, String by, Job job) {
@@ -150,6 +159,7 @@ final class DeploymentRoutes {
         events.add("deployment", spec.name(), revision.note() + " started", by);
         return resolved(spec, spec.name(), "", null)
                 .thenApply(adjust)
+                .thenCompose(wanted -> withLiveChanges(spec, wanted, revision, scaled))
                 .thenCompose(wanted -> start(spec.name(), wanted, options(spec, wanted, revision, plan, scaled), job))
                 .whenComplete((done, failure) -> events.add(
                         "deployment",
@@ -192,18 +202,33 @@ final class DeploymentRoutes {
                 revision,
                 plan,
                 scaled,
-                wanted.resizes());
+                wanted.resizes(),
+                wanted.verdicts().live());
     }
 
-    private static Plan describe(Picture picture, String deployment, List<VmChange> changes) {
+    private CompletionStage<Resolved> withLiveChanges(
+            DeploymentSpec spec, Resolved wanted, Revision revision, Set<String> scaled) {
+        return LiveChanges.ask(
+                        node.get().hostDesk(),
+                        wanted.picture(),
+                        spec.name(),
+                        wanted.vms(),
+                        options(spec, wanted, revision, null, scaled))
+                .thenApply(verdicts -> new Resolved(wanted.picture(), wanted.vms(), wanted.resizes(), verdicts));
+    }
+
+    private static Plan describe(Resolved wanted, String deployment, List<VmChange> changes) {
+        Picture picture = wanted.picture();
         List<Change> all = changes.stream()
                 .map(change -> new Change(
                         change.vm(),
-                        change.kind().label(),
+                        change.label(),
                         picture.hostName(change.host()),
                         change.freshDisk(),
                         change.olderImage(),
-                        change.differences()))
+                        change.differences(),
+                        wanted.verdicts().needsRestart().get(change.vm()),
+                        change.drift()))
                 .toList();
         return new Plan(deployment, all, null, null, null);
     }
@@ -276,9 +301,9 @@ final class DeploymentRoutes {
     }
 
     /** VMs whose names were resolved against {@code picture}. */
-    private record Resolved(Picture picture, List<VmEntry> vms, List<DiskResize> resizes) {
+    private record Resolved(Picture picture, List<VmEntry> vms, List<DiskResize> resizes, LiveChanges verdicts) {
         Resolved(Picture picture, List<VmEntry> vms) {
-            this(picture, vms, List.of());
+            this(picture, vms, List.of(), LiveChanges.NONE);
         }
 
         /** Returns the same VMs for a rollback, which leaves a disk that has grown as large as it is. */
@@ -286,7 +311,8 @@ final class DeploymentRoutes {
             return new Resolved(
                     picture,
                     vms,
-                    resizes.stream().filter(resize -> resize.to() != null).toList());
+                    resizes.stream().filter(resize -> resize.to() != null).toList(),
+                    verdicts);
         }
     }
 
@@ -319,7 +345,7 @@ final class DeploymentRoutes {
                                     .anyMatch(resize -> resize.to() != null)) { // An older node would ignore it.
                                 picture.requireLevel(HostEntry.VM_TRACKING_LEVEL);
                             }
-                            return new Resolved(picture, entries, resizes);
+                            return new Resolved(picture, entries, resizes, LiveChanges.NONE);
                         },
                         member.blocking());
     }
@@ -339,8 +365,8 @@ final class DeploymentRoutes {
         Leader leader = node.get().leader();
         return leader.decide("deploying", replyTo -> Deploy.of(deployment, wanted.vms(), options, replyTo))
                 .thenCompose(decision -> {
-                    Plan accepted = describe(
-                            wanted.picture(), deployment, decision.decided().changes());
+                    Plan accepted =
+                            describe(wanted, deployment, decision.decided().changes());
                     job.partial(accepted);
                     AtomicReference<List<String>> news = new AtomicReference<>();
                     return leader.follow(

@@ -31,6 +31,7 @@ import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.MemorySize;
 import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.StoredBootFile;
 import dev.stardust.vm.spec.Workload;
 import java.time.Duration;
@@ -42,6 +43,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -107,6 +109,7 @@ final class VmRoutes {
                 VmEntry entry = picture.vms().get(vm);
                 DeploymentStatus status =
                         entry.deployment().isEmpty() ? null : DeploymentStatus.of(picture, entry.deployment());
+                Shape shape = entry.spec().extras().shape();
                 return new Details(
                         described,
                         configuration(picture, entry.spec(), described.hypervisor()),
@@ -114,9 +117,21 @@ final class VmRoutes {
                         entry.spec().id(),
                         status == null ? null : status.revisionOf(picture, entry),
                         status == null ? null : status.isUpToDate(entry),
-                        entry.outdated().isEmpty() ? null : entry.outdated());
+                        entry.outdated().isEmpty() ? null : entry.outdated(),
+                        shape.maxCpus() == 0 ? null : shape.maxCpus(),
+                        shape.maxMemoryMib() == 0 ? null : shape.maxMemoryMib(),
+                        shape.sockets() == 1 ? null : sockets(entry.spec()),
+                        status == null ? null : entry.drift());
             });
         });
+    }
+
+    private static List<Vms.CpuSocket> sockets(ResolvedSpec vm) {
+        List<Integer> cpus = vm.extras().shape().cpusPerSocket(vm.cpus().count());
+        List<Integer> memory = vm.extras().shape().memoryPerNode(vm.memoryMib());
+        return IntStream.range(0, cpus.size())
+                .mapToObj(i -> new Vms.CpuSocket(cpus.get(i), memory.get(i)))
+                .toList();
     }
 
     /** Describes the VM's kernel for display. */

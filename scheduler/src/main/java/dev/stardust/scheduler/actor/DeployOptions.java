@@ -18,6 +18,7 @@ import java.util.TreeSet;
  * @param scaled for a scale request, the file entries whose VMs are started or stopped, without changing any VM;
  *     otherwise empty
  * @param resizes the disks whose size differs from the file's
+ * @param live the VMs whose hosts can apply the change without a restart
  */
 public record DeployOptions(
         boolean prune,
@@ -27,9 +28,23 @@ public record DeployOptions(
         Revision revision,
         String plan,
         Set<String> scaled,
-        List<DiskResize> resizes) {
+        List<DiskResize> resizes,
+        Set<String> live) {
     /** Options that neither prune VMs nor reset disks. */
     public static final DeployOptions CAREFUL = new DeployOptions(false, Set.of());
+
+    /** Options that restart every changed VM. */
+    public DeployOptions(
+            boolean prune,
+            Set<String> freshDisks,
+            boolean back,
+            Update update,
+            Revision revision,
+            String plan,
+            Set<String> scaled,
+            List<DiskResize> resizes) {
+        this(prune, freshDisks, back, update, revision, plan, scaled, resizes, Set.of());
+    }
 
     /** Options that resize no disk. */
     public DeployOptions(
@@ -62,6 +77,7 @@ public record DeployOptions(
         freshDisks = new TreeSet<>(freshDisks);
         scaled = scaled == null ? Set.of() : new TreeSet<>(scaled); // Older nodes do not send this field.
         resizes = resizes == null ? List.of() : List.copyOf(resizes);
+        live = live == null ? Set.of() : new TreeSet<>(live);
     }
 
     boolean reaches(String vm) {

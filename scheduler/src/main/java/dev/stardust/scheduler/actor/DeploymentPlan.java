@@ -255,9 +255,11 @@ public final class DeploymentPlan {
                     .bound(vm.host(), itsVolumes)
                     .liking(holders.of(vm));
         }
+        // A running guest may refuse to release memory, so no other VM can count on it yet.
+        int leastMib = step.change().live() ? 0 : Integer.MIN_VALUE;
         return new Demand(
                 step.vm(),
-                host -> picture.costMib(vm, host) - picture.costMib(step.before(), host),
+                host -> Math.max(leastMib, picture.costMib(vm, host) - picture.reservedMib(step.before(), host)),
                 picture.hostName(step.place().host()),
                 vm.spec().needs(),
                 vm.group().equals(step.before().group()) ? "" : vm.group(),
@@ -322,8 +324,9 @@ public final class DeploymentPlan {
         }
         VmChange change = step.change();
         if (change.kind() == VmChange.Kind.RESTART) {
-            return entry.running(
-                    VmRevision.of(revision).changing(before.runs(previous), change.differences(), change.freshDisk()));
+            VmRevision next =
+                    VmRevision.of(revision).changing(before.runs(previous), change.differences(), change.freshDisk());
+            return entry.running(change.live() ? next.holding(before.heldMib()) : next);
         }
         if (before != null && vms.isKeptByScale(before)) {
             return before.boots(previous) == previous ? before.numbered(revision) : before;

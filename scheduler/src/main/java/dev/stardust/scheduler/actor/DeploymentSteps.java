@@ -291,7 +291,9 @@ final class DeploymentSteps {
         }
         if (!changed.isEmpty()) {
             return "\nthe update was rolled back: " + changed.size()
-                    + " changed VMs were started with their previous settings";
+                    + (changed.stream().anyMatch(step -> step.change().live())
+                            ? " changed VMs have their previous settings again"
+                            : " changed VMs were started with their previous settings");
         }
         return steps.stream().allMatch(step -> step.change().kind() == VmChange.Kind.NEW)
                 ? "\nall new VMs were removed"

@@ -19,9 +19,16 @@ final class HealthGate {
     private final Update update;
     private final ResolvedSpec spec;
     private final long deadlineMs;
+    private final int earlierRestarts;
     private long healthySinceMs = NOT_YET;
 
     HealthGate(Update update, ResolvedSpec spec, long nowMs) {
+        this(update, spec, nowMs, 0);
+    }
+
+    /** @param earlierRestarts the automatic restarts before a live change, which are no failure */
+    HealthGate(Update update, ResolvedSpec spec, long nowMs, int earlierRestarts) {
+        this.earlierRestarts = earlierRestarts;
         this.update = update;
         this.spec = spec;
         deadlineMs = nowMs + TimeUnit.SECONDS.toMillis(update.deadlineS());
@@ -34,7 +41,8 @@ final class HealthGate {
      */
     Optional<VmReply> observe(VmView view, long nowMs) {
         if (view != null
-                && (view.restarts() > 0 || view.in(VmState.STOPPING, VmState.STOPPED, VmState.ENDED, VmState.FAILED))) {
+                && (view.restarts() > earlierRestarts
+                        || view.in(VmState.STOPPING, VmState.STOPPED, VmState.ENDED, VmState.FAILED))) {
             return failed("it exited" + (view.reason().isEmpty() ? "" : ": " + view.reason()));
         }
         if (view != null && view.guest().health().equals("unhealthy")) {

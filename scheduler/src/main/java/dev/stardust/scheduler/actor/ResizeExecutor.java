@@ -93,9 +93,7 @@ final class ResizeExecutor {
                         ? CompletableFuture.completedStage(new Result(
                                 VmReply.failed(vm, ErrorCode.CONFLICT, ""),
                                 null,
-                                Map.of(
-                                        "volumes",
-                                        "without this mount the VM can fail over, which needs a fenced worker"),
+                                Map.of("volumes", LiveChanges.NEEDS_FENCING),
                                 List.of()))
                         : ask(planned, resize.wanted().spec()))
                 .thenCompose(result -> {

@@ -214,7 +214,7 @@ final class Rollout {
         // A host discards the disks of a VM whose spec names another image.
         return !step.change().freshDisk() && SpecChange.hasOtherImages(there.spec(), planned.spec())
                 ? made.restoredAs(SpecChange.reconfigured(there.spec(), made.spec()))
-                : planned;
+                : step.change().live() ? planned.at(there.at()) : planned;
     }
 
     /** Records that the VM's host has accepted the new entry. */
@@ -235,6 +235,16 @@ final class Rollout {
                 step,
                 step.in(now)
                         .map(there -> List.of(Kind.VMS.put(step.vm(), there.notResized(actual))))
+                        .orElse(List.of()));
+    }
+
+    /** Records how far a live change got. The rest counts as drift, so the next deploy tries it again. */
+    Change<Void> keepResources(Picture now, Step step, ResolvedSpec actual) {
+        return change(
+                now,
+                step,
+                step.in(now)
+                        .map(there -> Step.writing(there, there.resized(actual).confirmed()))
                         .orElse(List.of()));
     }
 
@@ -269,6 +279,9 @@ final class Rollout {
             if (there.revision() != null) {
                 earlier = earlier.running(VmRevision.of(earlier.boots(entry.previous()))
                         .changing(0, step.change().differences(), false));
+                if (step.change().live()) {
+                    earlier = earlier.running(earlier.revision().holding(there.heldMib()));
+                }
             }
         }
         if (earlier.revision() == null && there.revision() != null) {

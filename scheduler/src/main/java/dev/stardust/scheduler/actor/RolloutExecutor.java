@@ -11,6 +11,7 @@ import dev.stardust.scheduler.actor.DeploymentSteps.HostRequest;
 import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.Reconfigure;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmView;
@@ -19,6 +20,7 @@ import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResizeEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.VolumeMount;
 import java.time.Duration;
@@ -248,12 +250,18 @@ final class RolloutExecutor {
                 .thenCompose(reply -> fetchStatus(step).thenCompose(after -> {
                     boolean untouched = step.change().kind() == VmChange.Kind.SAME
                             && before.map(VmView::sinceMs).equals(after.map(VmView::sinceMs));
-                    return !reply.ok() || untouched ? CompletableFuture.completedStage(reply) : healthy(step);
+                    return !reply.ok() || untouched
+                            ? CompletableFuture.completedStage(reply)
+                            : healthy(
+                                    step,
+                                    step.change().live()
+                                            ? before.map(VmView::restarts).orElse(0)
+                                            : 0);
                 })));
     }
 
-    private CompletionStage<VmReply> healthy(Step step) {
-        return watch(step, new HealthGate(rollout.update(), step.entry().spec(), nowMs()))
+    private CompletionStage<VmReply> healthy(Step step, int earlierRestarts) {
+        return watch(step, new HealthGate(rollout.update(), step.entry().spec(), nowMs(), earlierRestarts))
                 .thenCompose(reply -> reply.ok()
                         ? write("recording a healthy VM", picture -> rollout.markHealthy(picture, step))
                                 .thenApply(done -> reply)
@@ -318,6 +326,9 @@ final class RolloutExecutor {
 
         private long settledByMs;
 
+        /** Whether a live change failed, and the VM's entry records how far it got. */
+        private boolean partlyApplied;
+
         Run(Step step, boolean back) {
             this.step = step;
             this.back = back;
@@ -341,10 +352,13 @@ final class RolloutExecutor {
                     settledByMs = nowMs() + SETTLE_TIMEOUT.toMillis();
                 }
                 boolean first = step.change().kind() == VmChange.Kind.RESTART && sent.add(step.vm());
-                return ask(step, picture, told -> request(picture.vms().get(step.vm()), moved, told))
+                return send(picture, moved)
                         .handle((reply, failure) -> {
                             if (failure != null) {
                                 return unanswered(picture, failure);
+                            }
+                            if (partlyApplied) {
+                                return CompletableFuture.completedStage(reply);
                             }
                             if (reply.disks() != null) {
                                 return notResized(reply);
@@ -364,6 +378,38 @@ final class RolloutExecutor {
                         })
                         .thenCompose(stage -> stage);
             });
+        }
+
+        /** After a live change, {@link HostActor.RunAs} only starts a VM that has stopped. A rollback that fails live restarts the VM. */
+        private CompletionStage<VmReply> send(Picture picture, boolean moved) {
+            VmEntry entry = picture.vms().get(step.vm());
+            Supplier<CompletionStage<VmReply>> run = () -> ask(step, picture, told -> request(entry, moved, told));
+            // Dropping a disk live would delete its data, whereas a restart keeps the files.
+            boolean dropsDisk = back && step.change().differences().contains("disks");
+            if (!step.change().live() || dropsDisk) {
+                return run.get();
+            }
+            return ResizeExecutor.send(catalog, hosts, picture, entry.spec(), ResizeEntry.DEFAULT_TIMEOUT_S)
+                    .thenCompose(result -> result.reply().ok() || back ? run.get() : failedLive(result));
+        }
+
+        private CompletionStage<VmReply> failedLive(Reconfigure.Result result) {
+            if (result.actual() != null) {
+                partlyApplied = true;
+                String message = ResizeExecutor.progressOf(result)
+                        + "\nto apply the rest with a restart, run 'stardust stop " + step.vm() + "' and deploy again";
+                return write(
+                                "recording the size of VM " + step.vm(),
+                                picture -> rollout.keepResources(picture, step, result.actual()))
+                        .thenApply(written -> VmReply.failed(step.vm(), ErrorCode.REFUSED, message));
+            }
+            if (!repeated && result.needsRestart().isEmpty()) {
+                repeat(); // The VM may be busy with a snapshot, or another VM may be about to release a volume.
+            }
+            if (ResizeExecutor.mayHaveActed(result)) {
+                result.reply().orThrow();
+            }
+            return CompletableFuture.completedStage(result.reply());
         }
 
         /**

@@ -11,9 +11,24 @@ import java.util.Locale;
  * @param differences the changed fields, named as in the deployment file
  * @param freshDisk whether the VM loses the data written to its disks
  * @param olderImage whether the VM keeps a disk created from a different image than the file now resolves to
+ * @param live whether a {@link Kind#RESTART} is applied to the running VM instead
+ * @param drift the fields that differ from the file because of {@code update} or {@code device}, or null
  */
 public record VmChange(
-        String vm, String host, Kind kind, List<String> differences, boolean freshDisk, boolean olderImage) {
+        String vm,
+        String host,
+        Kind kind,
+        List<String> differences,
+        boolean freshDisk,
+        boolean olderImage,
+        boolean live,
+        List<String> drift) {
+    /** Creates a change that is not live. */
+    public VmChange(
+            String vm, String host, Kind kind, List<String> differences, boolean freshDisk, boolean olderImage) {
+        this(vm, host, kind, differences, freshDisk, olderImage, false, null);
+    }
+
     public VmChange {
         differences = List.copyOf(differences);
     }
@@ -21,6 +36,11 @@ public record VmChange(
     /** Returns a change that does not affect the VM's disks. */
     static VmChange of(String vm, String host, Kind kind) {
         return new VmChange(vm, host, kind, List.of(), false, false);
+    }
+
+    /** Returns the kind of change that users see. */
+    public String label() {
+        return live ? "live" : kind.label();
     }
 
     /** The kinds of change. */

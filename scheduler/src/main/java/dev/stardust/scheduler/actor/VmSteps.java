@@ -147,6 +147,15 @@ final class VmSteps {
             differences.add(SpecChange.DISK_SIZE);
         }
         target = target.with(grown(target.spec(), wanted.spec(), false));
+        boolean staysLarger = before.hasDrifted(SpecChange.DISK_SIZE)
+                && !target.spec().disks().isEmpty()
+                && !wanted.spec().disks().isEmpty()
+                && !target.spec()
+                        .disks()
+                        .get(0)
+                        .manifest()
+                        .equals(wanted.spec().disks().get(0).manifest());
+        target = target.withDrift(staysLarger ? List.of(SpecChange.DISK_SIZE) : null);
         if (differences.isEmpty() && !before.awaitsHost()) {
             return same(before, (restored ? target.restoredAs(before.spec()) : target).at(before.at()), place, older);
         }
@@ -158,8 +167,11 @@ final class VmSteps {
     /** Returns the VM as the file describes it, on the disks that it was created with. */
     private VmEntry target(VmEntry before, VmEntry wanted) {
         VmEntry made = before.asMade();
-        if (wanted.asked() != null && wanted.asked().equals(before.asked())) {
-            return made.labelled(wanted.labels()).scheduled(wanted.snapshots()).under(wanted.rules());
+        boolean sameFile = wanted.asked() != null && wanted.asked().equals(before.asked());
+        VmEntry unchanged =
+                made.labelled(wanted.labels()).scheduled(wanted.snapshots()).under(wanted.rules());
+        if (sameFile && before.drift() == null) {
+            return unchanged;
         }
         String name = wanted.spec().name();
         if (SpecChange.hidesWrites(before.spec(), wanted.spec())) {
@@ -169,7 +181,10 @@ final class VmSteps {
                             + " read-only: that would hide the data that the VM wrote to it. Leave the disk writable, or"
                             + " reset it to its image with '--fresh-disk " + name + "'");
         }
-        for (int i = 0; i < before.spec().disks().size(); i++) {
+        // A root disk that 'update' has grown stays as large as it is.
+        for (int i = before.hasDrifted(SpecChange.DISK_SIZE) ? 1 : 0;
+                !sameFile && i < before.spec().disks().size();
+                i++) {
             resize(before.spec(), wanted.spec(), i)
                     .filter(resize -> resize.to() == null)
                     .ifPresent(resize -> {
@@ -181,7 +196,29 @@ final class VmSteps {
                     });
         }
         boolean sameCommand = wanted.command() != null && wanted.command().equals(before.command());
-        return wanted.with(SpecChange.keepingDisks(made.spec(), wanted.spec(), sameCommand));
+        ResolvedSpec next = detachingSurplus(
+                made,
+                SpecChange.keepingDisks(made.spec(), wanted.spec(), sameCommand),
+                wanted.spec().disks().size());
+        if (sameFile) {
+            return unchanged.with(SpecChange.withResourcesOf(made.spec(), next, next.disks()));
+        }
+        // A clone that was resized no longer fits the memory of the snapshot that the file names.
+        boolean leftSnapshot = made.spec().base() == null
+                && made.spec().linux() != null
+                && !SpecChange.hasOtherImages(made.spec(), next);
+        return wanted.with(leftSnapshot ? next.booting() : next);
+    }
+
+    /** Detaches the disks that 'device add' attached beyond those of the file. They keep their data. */
+    private static ResolvedSpec detachingSurplus(VmEntry made, ResolvedSpec next, int disksInFile) {
+        Shape shape = next.extras().shape();
+        for (int i = disksInFile; next.linux() != null && i < next.disks().size(); i++) {
+            String disk = Shape.disk(i);
+            shape = shape.withAttached(
+                    disk, made.spec().extras().shape().isAttached(disk) && !made.hasDrifted("disks"));
+        }
+        return next.withExtras(next.extras().withShape(shape));
     }
 
     /** Returns {@code has} with each disk enlarged that is larger in the file. */
@@ -291,6 +328,15 @@ final class VmSteps {
         if (!folders.isEmpty()
                 && !folders.equals(before.spec().extras().folders())
                 && !wanted.host().equals(host)) {
+            if (options.back()) {
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "cannot restore VM " + wanted.spec().name()
+                                + ": it had other host directories then. Mount these first with 'stardust device add': "
+                                + folders.stream()
+                                        .map(mount -> mount.folder() + ":" + mount.path())
+                                        .collect(Collectors.joining(", ")));
+            }
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "VM " + wanted.spec().name() + " is on " + host + ", but its new host directories are on "
@@ -302,7 +348,8 @@ final class VmSteps {
         if (before.failsOver() != entry.failsOver()) {
             return changed(before, entry, place, List.of(DeploymentPlan.RESTART), false, older);
         }
-        VmChange none = new VmChange(entry.spec().name(), place.host(), VmChange.Kind.SAME, List.of(), false, older);
+        VmChange none = new VmChange(
+                entry.spec().name(), place.host(), VmChange.Kind.SAME, List.of(), false, older, false, entry.drift());
         return new Step(none, entry, before, place);
     }
 
@@ -334,9 +381,24 @@ final class VmSteps {
                     "cannot change VM " + name + " (" + String.join(", ", differences) + "): its host " + host.name()
                             + " runs an older Stardust. Upgrade that host first");
         }
+        List<String> drift = before.drift() == null
+                ? List.of()
+                : before.drift().stream()
+                        .filter(field -> differences.contains(field) || entry.hasDrifted(field))
+                        .toList();
+        boolean live = options.live().contains(name) && !freshDisk && LiveChanges.FIELDS.containsAll(differences);
+        // A failover can apply a live change to an earlier snapshot, so the VM keeps its ancestry.
         return new Step(
-                new VmChange(name, place.host(), VmChange.Kind.RESTART, differences, freshDisk, older),
-                entry,
+                new VmChange(
+                        name,
+                        place.host(),
+                        VmChange.Kind.RESTART,
+                        differences,
+                        freshDisk,
+                        older,
+                        live,
+                        drift.isEmpty() ? null : drift),
+                live ? entry.at(before.at()) : entry,
                 before,
                 place);
     }

@@ -3,6 +3,7 @@ package dev.stardust.scheduler.host;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -28,6 +29,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -52,6 +54,7 @@ public final class Caretaker implements AutoCloseable {
     private final Catalog catalog;
     private final HostDesk hosts;
     private final EventLog events;
+    private final Function<VmEntry, CompletionStage<VmEntry>> growDisks;
     private final ScheduledExecutorService thread = Daemons.one("caretaker");
 
     /** The VMs with an action in progress. */
@@ -65,6 +68,21 @@ public final class Caretaker implements AutoCloseable {
 
     /** Starts reconciling immediately. */
     public Caretaker(String host, Catalog catalog, HostDesk hosts, EventLog events) {
+        this(host, catalog, hosts, events, CompletableFuture::completedStage);
+    }
+
+    /**
+     * Starts reconciling immediately. Internal: not part of the supported API.
+     *
+     * @param growDisks enlarges the disks of a VM that fails over from a snapshot taken before they grew
+     */
+    public Caretaker(
+            String host,
+            Catalog catalog,
+            HostDesk hosts,
+            EventLog events,
+            Function<VmEntry, CompletionStage<VmEntry>> growDisks) {
+        this.growDisks = growDisks;
         this.host = host;
         this.catalog = catalog;
         this.hosts = hosts;
@@ -79,7 +97,9 @@ public final class Caretaker implements AutoCloseable {
             return;
         }
         Map<String, VmView> views = hosts.look(host).toCompletableFuture().join();
-        GuardPlan.due(picture, host, views.keySet()).forEach(vm -> once(vm, () -> start(picture, vm)));
+        GuardPlan.due(picture, host, views.keySet())
+                .forEach(vm -> once(vm, () -> catalog.holding(() -> grown(picture, vm))
+                        .thenCompose(spec -> start(picture, vm, spec))));
         evictStrays(picture, views);
         if (!GuardPlan.guards(picture, host, views).then().isEmpty()) {
             catalog.change("recording which VMs can fail over", now -> GuardPlan.guards(now, host, views))
@@ -94,12 +114,28 @@ public final class Caretaker implements AutoCloseable {
         settled = any || !suspects.isEmpty() || !leftBehind(picture).isEmpty() ? null : picture;
     }
 
+    /** Returns the spec to start, once the VM's entry has it too. */
+    private CompletionStage<ResolvedSpec> grown(Picture picture, String vm) {
+        VmEntry entry = picture.vms().get(vm);
+        return growDisks
+                .apply(entry)
+                .thenCompose(next -> next.equals(entry)
+                        ? CompletableFuture.completedStage(entry.spec())
+                        : catalog.change("growing the disks of VM " + vm, now -> {
+                            if (!entry.equals(now.vms().get(vm))) {
+                                throw new ClusterException(
+                                        ErrorCode.CONFLICT, "VM " + vm + " has changed since its failover");
+                            }
+                            return new Change<>(
+                                    List.of(now.unchanged(Kind.VMS, vm)), List.of(Kind.VMS.put(vm, next)), next.spec());
+                        }));
+    }
+
     /**
      * Starts a VM that failed over. Old local copies of its volumes are deleted first, because they differ from its
      * snapshot.
      */
-    private CompletionStage<?> start(Picture picture, String vm) {
-        ResolvedSpec spec = picture.vms().get(vm).spec();
+    private CompletionStage<?> start(Picture picture, String vm, ResolvedSpec spec) {
         CompletionStage<?> clear = CompletableFuture.completedStage(null);
         for (VolumeMount volume : spec.extras().volumes()) {
             if (volume.content() != null && volume.replicated() == null && !volume.readOnly()) {

@@ -11,6 +11,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.network.PortForward;
@@ -136,8 +137,14 @@ public final class FailoverPlan {
                 vm,
                 from,
                 "",
-                entry.back(onReplicas(kept.back(latest), entry), latest),
+                entry.back(onReplicas(resizedLike(kept.back(latest), entry.spec()), entry), latest),
                 died + "snapshot " + latest + ", which loses up to " + lostMin + " min of writes");
+    }
+
+    /** A VM whose size or devices have changed since its snapshot keeps them, and boots from the snapshot's disks. */
+    private static ResolvedSpec resizedLike(ResolvedSpec saved, ResolvedSpec now) {
+        ResolvedSpec resized = SpecChange.keepingAddresses(saved, SpecChange.withResourcesOf(saved, now));
+        return SpecChange.resourceDifferences(saved, resized).isEmpty() ? saved : resized;
     }
 
     /** Returns the entry that another host starts if the VM does not restart from its latest snapshot. */
@@ -204,7 +211,9 @@ public final class FailoverPlan {
         SnapshotEntry kept = latest == null ? null : all.get(latest);
         boolean fits = kept != null
                 && kept.spec().name().equals(vm)
-                && names(kept.spec()).equals(names(entry.spec()));
+                && entry.spec().extras().volumes().stream()
+                        .allMatch(volume -> volume.replicated() != null
+                                || names(kept.spec()).contains(volume.name()));
         return fits ? Optional.of(latest) : Optional.empty();
     }
 

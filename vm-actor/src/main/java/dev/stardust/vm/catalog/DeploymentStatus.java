@@ -41,7 +41,9 @@ public record DeploymentStatus(int revision, RolloutEntry rollout) {
 
     /** Whether a VM runs the wanted revision, or is stopped and will boot it. */
     public boolean isUpToDate(VmEntry vm) {
-        return vm.boots(revision) == revision && vm.outdated().isEmpty();
+        // No deploy can shrink a disk again.
+        boolean drifted = vm.drift() != null && !vm.drift().equals(List.of(SpecChange.DISK_SIZE));
+        return vm.boots(revision) == revision && vm.outdated().isEmpty() && !drifted;
     }
 
     /** Returns the cluster state keys, without their prefix, of the steps of a deployment's rolling update. */

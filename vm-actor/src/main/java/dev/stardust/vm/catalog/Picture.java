@@ -357,7 +357,9 @@ public final class Picture {
     /** Like {@link #costMib}, but for the larger size while the VM is being resized. */
     public int reservedMib(VmEntry vm, String host) {
         ResizeEntry resize = all(Kind.RESIZES).get(vm.spec().name());
-        return Math.max(costMib(vm, host), resize == null ? 0 : costMib(resize.wanted(), host));
+        return Math.max(
+                costMib(vm, host) + vm.heldMib() - vm.spec().memoryMib(),
+                resize == null ? 0 : costMib(resize.wanted(), host));
     }
 
     /** Returns why a host cannot run a VM; see {@link HostEntry#unfitFor}. */

@@ -237,6 +237,11 @@ public record VmEntry(
         return revision != null && revision.pending() != null;
     }
 
+    /** Returns the most memory that the guest may have now, which includes what a deploy is about to remove. */
+    public int heldMib() {
+        return Math.max(spec.memoryMib(), revision == null || revision.heldMib() == null ? 0 : revision.heldMib());
+    }
+
     /** Returns this entry after the VM's host has taken it. */
     public VmEntry confirmed() {
         return awaitsHost() ? running(revision.confirmed()) : this;

@@ -10,9 +10,25 @@ import java.util.List;
  * @param pending the fields whose change the VM's host has not confirmed yet, or null
  * @param resetsDisks true if the pending change discards what the VM wrote to its disks, else null
  * @param grownDisks the disks that the VM boots from next, if it was restored from a snapshot whose disks are too small; else null
+ * @param heldMib the memory that stays reserved until the host confirms a live change, or null
  */
 public record VmRevision(
-        int number, Integer previous, List<String> pending, Boolean resetsDisks, List<ResolvedSpec.Disk> grownDisks) {
+        int number,
+        Integer previous,
+        List<String> pending,
+        Boolean resetsDisks,
+        List<ResolvedSpec.Disk> grownDisks,
+        Integer heldMib) {
+    /** Creates a state that holds no memory. */
+    public VmRevision(
+            int number,
+            Integer previous,
+            List<String> pending,
+            Boolean resetsDisks,
+            List<ResolvedSpec.Disk> grownDisks) {
+        this(number, previous, pending, resetsDisks, grownDisks, null);
+    }
+
     public VmRevision {
         pending = pending == null ? null : List.copyOf(pending);
         grownDisks = grownDisks == null ? null : List.copyOf(grownDisks);
@@ -25,7 +41,7 @@ public record VmRevision(
 
     /** Returns the same state under another number, for a revision that changes nothing of the VM. */
     public VmRevision numbered(int other) {
-        return new VmRevision(other, previous, pending, resetsDisks, grownDisks);
+        return new VmRevision(other, previous, pending, resetsDisks, grownDisks, heldMib);
     }
 
     /** Returns the state after the host has confirmed the pending change. */
@@ -40,6 +56,11 @@ public record VmRevision(
 
     /** Returns this state with other {@link #grownDisks}. */
     public VmRevision growing(List<ResolvedSpec.Disk> disks) {
-        return new VmRevision(number, previous, pending, resetsDisks, disks);
+        return new VmRevision(number, previous, pending, resetsDisks, disks, heldMib);
+    }
+
+    /** Returns this state with another {@link #heldMib}. */
+    public VmRevision holding(int memoryMib) {
+        return new VmRevision(number, previous, pending, resetsDisks, grownDisks, memoryMib);
     }
 }

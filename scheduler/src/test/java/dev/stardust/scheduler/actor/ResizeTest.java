@@ -1,0 +1,336 @@
+package dev.stardust.scheduler.actor;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.scheduler.placement.FailoverPlan;
+import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.vm.actor.Reconfigure;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.catalog.DeploymentStatus;
+import dev.stardust.vm.catalog.DeviceEdits;
+import dev.stardust.vm.catalog.GuardEntry;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.ImageLinux;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MoveEntry;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Quota;
+import dev.stardust.vm.catalog.ResizeEntry;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.StoredFile;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.FolderMount;
+import dev.stardust.vm.spec.VmSpec;
+import dev.stardust.vm.spec.VolumeMount;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Plans resizes, and the deploys, restores and failovers after them, against a cluster state in memory. */
+final class ResizeTest {
+    private static final StoredFile FILE = new StoredFile("kernel", 1, "");
+    private static final ImageLinux LINUX = new ImageLinux(FILE, null, null, "/dev/vda", "ext4", "init", "");
+    private static final ResolvedSpec.Disk BLANK = new ResolvedSpec.Disk("blank", false, null);
+    private static final String FAILS_OVER = "restart: always, restartFrom: snapshot, snapshots: {every: 1h}";
+
+    private RegistryState state = RegistryState.EMPTY;
+
+    @BeforeEach
+    void deployOneVm() {
+        host("a", 1024);
+        deploy(FAILS_OVER);
+        host("b", 4096);
+    }
+
+    private void host(String name, int memoryMib) {
+        write(
+                Kind.HOSTS.put(
+                        name,
+                        new HostEntry(
+                                name,
+                                HostAddress.ofPortBase("127.0.0.1", 7700),
+                                memoryMib,
+                                2,
+                                null,
+                                true,
+                                2,
+                                true,
+                                HostEntry.LEVEL)),
+                Kind.ALIVE.put(name, "boot"));
+    }
+
+    private void write(Op... ops) {
+        commit(new Change<>(List.of(), List.of(ops), null));
+    }
+
+    private void commit(Change<?> change) {
+        RegistryState.Applied applied =
+                state.apply(1, state.index() + 1, new Txn("t" + state.index(), change.when(), change.then()));
+        assertTrue(applied.result().applied());
+        state = applied.state();
+    }
+
+    private Picture picture() {
+        return Picture.of(state);
+    }
+
+    private VmEntry vm() {
+        return picture().vms().get("web");
+    }
+
+    private int usedMib() {
+        return HostView.of(picture()).get(0).usedMib();
+    }
+
+    private DeploymentPlan beginDeploy(String fields, DiskResize... resizes) {
+        String text = "{name: shop, vms: [{name: web, image: root, " + fields + "}]}";
+        VmSpec said = DeploymentSpec.parse("shop.yaml", text).vms().get(0);
+        ResolvedSpec spec = new ResolvedSpec(
+                        "web",
+                        said.memoryMib(),
+                        said.cpus(),
+                        said.boot(),
+                        List.of(),
+                        List.of(),
+                        said.extras(),
+                        null,
+                        null,
+                        null,
+                        false,
+                        null)
+                .withSystem(List.of(new ResolvedSpec.Disk("root", false, null)), LINUX, null);
+        Revision file = Revision.of("shop.yaml", text, Map.of(), "", false, Set.of());
+        DeploymentPlan plan = DeploymentPlan.of(
+                picture(),
+                "shop",
+                List.of(VmEntry.of(said, spec, "shop", "")),
+                new DeployOptions(false, Set.of(), false, null, file, null, Set.of(), List.of(resizes), Set.of("web")));
+        commit(plan.change(plan.rollout("d")));
+        return plan;
+    }
+
+    private VmChange deploy(String fields, DiskResize... resizes) {
+        DeploymentPlan plan = beginDeploy(fields, resizes);
+        write(Kind.VMS.put("web", vm().confirmed()), Kind.ROLLOUTS.delete("shop"));
+        return plan.changes().get(0);
+    }
+
+    private void reserve(ResolvedSpec wanted) {
+        commit(Resize.of(vm(), vm().resized(wanted), 30, null)
+                .plan(picture(), "r")
+                .change());
+    }
+
+    private void finish(ErrorCode code, ResolvedSpec actual, String... unusedVolumes) {
+        Reconfigure.Result result = new Reconfigure.Result(new VmReply("web", code, ""), actual, Map.of(), List.of());
+        commit(ResizeExecutor.outcome(
+                picture(), picture().all(Kind.RESIZES).get("web"), result, List.of(unusedVolumes), 1));
+    }
+
+    private void resize(ResolvedSpec wanted) {
+        reserve(wanted);
+        finish(null, wanted);
+    }
+
+    private ResolvedSpec withVolume() {
+        return DeviceEdits.addVolume(vm().spec(), new VolumeMount("data", "/data", false, 0));
+    }
+
+    private SnapshotEntry snapshot() {
+        ResolvedSpec saved =
+                vm().spec().saved(List.of(vm().spec().disks().get(0).savedAs("saved")), List.of(), "memory", "state");
+        SnapshotEntry snapshot = new SnapshotEntry(saved, Instant.EPOCH.toString(), null, null, 0, 0);
+        write(Kind.SNAPSHOTS.put("old", snapshot), Kind.VMS.put("web", vm().at("old")));
+        return snapshot;
+    }
+
+    private FailoverPlan.Step failover() {
+        write(
+                Kind.ALIVE.delete("a"),
+                Kind.FENCED.put("a", true),
+                Kind.GUARDS.put("web", new GuardEntry(picture().placed("web"), false)));
+        return FailoverPlan.of(picture(), Instant.EPOCH).get(0);
+    }
+
+    private static void assertRefused(String reason, Executable request) {
+        String message = assertThrows(ClusterException.class, request).getMessage();
+        assertTrue(message.contains(reason), message);
+    }
+
+    @Test
+    void growthIsReservedFirstAndAShrinkFreesOnlyWhatTheGuestReleased() {
+        reserve(vm().spec().sized(1, 768));
+        int grownMib = usedMib();
+        assertTrue(grownMib > 768);
+        assertEquals(256, vm().spec().memoryMib());
+        finish(null, null);
+
+        reserve(vm().spec().sized(1, 256));
+        assertEquals(grownMib, usedMib());
+        finish(ErrorCode.TIMEOUT, vm().spec().sized(1, 640));
+        assertEquals(640, vm().spec().memoryMib());
+        assertEquals(picture().costMib(vm(), "a"), usedMib());
+    }
+
+    @Test
+    void aChangeThatDoesNotFitIsRefused() {
+        assertRefused("'stardust migrate web --to b'", () -> reserve(vm().spec().sized(1, 2048)));
+        assertRefused("No other host", () -> reserve(vm().spec().sized(1, 8192)));
+        write(Kind.QUOTAS.put("shop", new Quota(0, 512)), Kind.VOLUMES.put("data", new VolumeEntry("b", 64)));
+        assertRefused("its quota is 512 MiB", () -> reserve(vm().spec().sized(1, 514)));
+        assertRefused("volume data is on b", () -> reserve(withVolume()));
+
+        VmSpec.Network published = new VmSpec.Network(null, null, 1500, 0, PortForward.parse("8080:80"));
+        resize(DeviceEdits.addNetwork(vm().spec().sized(1, 512), published));
+        assertRefused("already publishes port 8080", () -> reserve(DeviceEdits.addNetwork(vm().spec(), published)));
+    }
+
+    @Test
+    void aChangeIsRefusedAfterAConcurrentOneAndDuringAMigration() {
+        Resize stale = Resize.of(vm(), vm().resized(vm().spec().sized(2, 256)), 30, null);
+        resize(vm().spec().sized(1, 512));
+        assertRefused("another request", () -> stale.plan(picture()));
+        write(Kind.BOOKINGS.put("web", new MoveEntry("m", "b", null)));
+        assertRefused("being migrated", () -> reserve(vm().spec().sized(2, 512)));
+    }
+
+    @Test
+    void aNewVolumeIsReservedAndDroppedIfTheHostRefuses() {
+        VmEntry before = vm();
+        reserve(withVolume());
+        assertEquals(List.of("web"), picture().usersOf("data"));
+        assertEquals(
+                VolumeMount.DEFAULT_SIZE_MIB, picture().volumes().get("data").sizeMib());
+        finish(ErrorCode.CONFLICT, null, "data");
+        assertEquals(Map.of(), picture().volumes());
+        assertEquals(before, vm());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", ", labels: {edited: 'yes'}"})
+    void aDeployRevertsDriftButKeepsAllDisks(String edit) {
+        List<ResolvedSpec.Disk> disks = List.of(vm().spec().disks().get(0).savedAs("larger"), BLANK);
+        resize(withVolume().sized(2, 256).withSystem(disks, LINUX, null));
+        assertFalse(DeploymentStatus.of(picture(), "shop").isUpToDate(vm()));
+
+        DiskResize shrink = new DiskResize("larger", 2048, "root", 1024, null);
+        VmChange change = deploy(FAILS_OVER + edit, shrink);
+        assertEquals("live", change.label());
+        assertEquals(List.of("cpus", "diskSize", "disks", "volumes"), change.drift());
+        assertEquals(1, vm().spec().cpus().count());
+        assertEquals(disks, vm().spec().disks());
+        assertEquals(List.of("disk-1"), vm().spec().extras().shape().detached());
+        assertTrue(DeploymentStatus.of(picture(), "shop").isUpToDate(vm()));
+        assertEquals("same", deploy(FAILS_OVER, shrink).label());
+    }
+
+    @Test
+    void aLiveDeployHoldsTheMemoryAndRetriesWhatTheGuestRefused() {
+        String smaller = FAILS_OVER + ", memory: 128MiB";
+        DeploymentPlan plan = beginDeploy(smaller);
+        assertTrue(usedMib() > 256);
+        commit(plan.rollout("d")
+                .keepResources(picture(), plan.steps().get(0), vm().spec().sized(1, 200)));
+        assertEquals(200, vm().heldMib());
+        assertEquals(List.of("memory"), deploy(smaller).differences());
+        assertEquals(128, vm().heldMib());
+        assertEquals("restart", deploy(smaller + ", maxCpus: 2").label());
+    }
+
+    @Test
+    void failoverIsTurnedOnLiveOnlyInAFencedWorker() {
+        write(Kind.GUARDS.put("web", new GuardEntry(picture().placed("web"), false)));
+        resize(DeviceEdits.addFolder(vm().spec(), new FolderMount("/srv", "/srv", false)));
+        assertEquals(Map.of(), picture().all(Kind.GUARDS));
+        DeploymentPlan.Step step = beginDeploy(FAILS_OVER).steps().get(0);
+        assertEquals(Map.of(), LiveChanges.reasons(step, Map.of(), true));
+        assertEquals(
+                Set.of("volumes"), LiveChanges.reasons(step, Map.of(), false).keySet());
+    }
+
+    @Test
+    void aRestoreReturnsToTheSavedSizeAndAResizeDropsTheSavedMemory() {
+        SnapshotEntry old = snapshot();
+        int savedMib = usedMib();
+        resize(vm().spec().sized(2, 512));
+        write(Kind.VMS.put("web", vm().back(old.back("old"), "old")));
+        assertEquals(savedMib, usedMib());
+        assertEquals("memory", vm().spec().memory());
+
+        resize(vm().spec().sized(3, 256));
+        assertNull(vm().spec().memory());
+        assertEquals(vm(), vm().updated(), "the next boot keeps the new size");
+        assertEquals("saved", vm().spec().disks().get(0).manifest());
+        assertEquals("root", vm().first().disks().get(0).manifest());
+    }
+
+    @Test
+    void aFailoverBootsTheDisksOfAnOlderSnapshotAtTheNewSize() {
+        snapshot();
+        deploy(FAILS_OVER + ", cpus: 2");
+        resize(DeviceEdits.addDisk(vm().spec().sized(2, 512), BLANK));
+        ResolvedSpec next = failover().entry().spec();
+        assertEquals(List.of(2, 512), List.of(next.cpus().count(), next.memoryMib()));
+        assertEquals(
+                List.of("saved", "blank"),
+                next.disks().stream().map(ResolvedSpec.Disk::manifest).toList());
+        assertNull(next.memory());
+    }
+
+    @Test
+    void aFailoverCancelsAnUnfinishedChange() {
+        snapshot();
+        reserve(vm().spec().sized(2, 512));
+        FailoverPlan.Step step = failover();
+        commit(FailoverPlan.change(picture(), List.of(step), 1));
+        assertEquals("memory", vm().spec().memory());
+        assertEquals(Map.of(), picture().all(Kind.RESIZES));
+    }
+
+    @Test
+    void aFailoverWaitsIfTheSnapshotLacksALocalVolume() {
+        snapshot();
+        resize(withVolume());
+        assertNull(failover().entry());
+    }
+
+    @Test
+    void aStoredChangeStaysReadable() {
+        write(
+                new Op.Put(
+                        "resizes/web",
+                        """
+                {"id":"r","timeoutS":7,"wanted":{"spec":{"name":"web","memoryMib":512,"cpus":1,"disks":[]},
+                "deployment":"shop","revision":{"number":1,"heldMib":640},"drift":["memory"]}}"""));
+        ResizeEntry stored = picture().all(Kind.RESIZES).get("web");
+        assertEquals(
+                List.of("r", 7, 640, List.of("memory")),
+                List.of(
+                        stored.id(),
+                        stored.timeoutS(),
+                        stored.wanted().heldMib(),
+                        stored.wanted().drift()));
+    }
+}
