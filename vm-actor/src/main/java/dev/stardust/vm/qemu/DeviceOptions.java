@@ -129,7 +129,9 @@ final class DeviceOptions {
                 || !option.value().split(",", 2)[0].endsWith("-pci")) {
             return option;
         }
+        // vhost-user-fs has no legacy interface, and rejects the property.
+        String modern = option.value().startsWith("vhost-user-fs-") ? "" : ",disable-legacy=on";
         return QemuOption.device(option.value() + (option.id() == null ? ",id=slot-" + slot : "")
-                + ",romfile=,disable-legacy=on,bus=slots,addr=" + Integer.toHexString(slot + 1));
+                + modern + ",romfile=,bus=slots,addr=" + Integer.toHexString(slot + 1));
     }
 }
