@@ -60,6 +60,8 @@ public final class KernelCommandLine {
         if (spec.extras().hardware() != null) {
             // Headroom above 4 GiB would make Linux set aside 64 MiB for bounce buffers, which virtio does not use.
             add(words, "swiotlb=", "noforce");
+// Linux would otherwise patch its own code when it gets a second vCPU, which stalls the guest.
+add(words, "noreplace-smp", "");
         }
         if (!hasOwnAddress(spec)) {
             add(words, ADDRESS, address);
