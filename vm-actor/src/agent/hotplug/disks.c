@@ -5,6 +5,7 @@
 #include "../blocks.h"
 #include "../grow.h"
 #include "../sysfs.h"
+#include "mmio.h"
 #include "storage.h"
 
 #include <errno.h>
@@ -25,6 +26,7 @@ void disk_await(const struct frame *frame) {
     int fd;
     /* sysfs lists a disk shortly before it can be opened. */
     while (!block_with_serial(serial, disk, sizeof disk) || (fd = open(disk, O_RDONLY | O_CLOEXEC)) < 0) {
+        mmio_rescan();
         if (!job_wait("/block/")) {
             job_exit(ETIMEDOUT, "the disk %s did not appear in the guest. See 'dmesg' there: its kernel needs ACPI hotplug", serial);
         }

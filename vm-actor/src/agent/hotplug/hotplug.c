@@ -4,6 +4,7 @@
 #include "../cmdline.h"
 #include "../modules.h"
 #include "../volumes.h"
+#include "mmio.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -38,11 +39,12 @@ static bool is_loaded(const char *driver) {
     return access(path, F_OK) == 0;
 }
 
-const char *hotplug_load(const char *driver) {
+static const char *load(const char *driver) {
     static char problem[TEXT_BYTES];
-    if (!allowed || is_loaded(driver)) {
+    if (is_loaded(driver)) {
         return NULL;
     }
+    mmio_forget_unused();
     int error = modules_for_hotplug(driver);
     if (!is_loaded(driver)) {
         modules_of_image(driver, NULL, NULL);
@@ -58,6 +60,15 @@ const char *hotplug_load(const char *driver) {
                      ? "Install modprobe and the kernel's modules in the guest, and try again"
                      : "Import a kernel that has it ('stardust kernel import', with --modules for your own), and re-create the VM");
     }
+    return problem;
+}
+
+const char *hotplug_load(const char *driver) {
+    if (!allowed) {
+        return NULL;
+    }
+    const char *problem = load(driver);
+    mmio_rescan();
     errno = ENODEV;
     return problem;
 }

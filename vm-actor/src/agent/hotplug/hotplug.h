@@ -8,7 +8,7 @@
 void hotplug_allow(void);
 /* Handles a call. Returns false if it is not a hotplug operation. */
 bool hotplug_call(const struct frame *frame);
-/* Loads a virtio driver or a file system unless the kernel has it. Returns NULL, or the cause and the remedy. */
+/* Loads a virtio driver or a file system if necessary, and probes new devices. Returns NULL, or the cause and the remedy. */
 const char *hotplug_load(const char *driver);
 
 /* These run in the agent and start their own jobs. */

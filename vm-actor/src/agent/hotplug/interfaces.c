@@ -4,6 +4,7 @@
 
 #include "../netlink.h"
 #include "../network.h"
+#include "mmio.h"
 
 #include <errno.h>
 #include <net/if.h>
@@ -23,6 +24,7 @@ void interface_await(const struct frame *frame) {
         job_exit(ENODEV, "%s", problem);
     }
     while (interface_of(frame) == 0) {
+        mmio_rescan();
         if (!job_wait("/net/")) {
             job_exit(ETIMEDOUT, "the network interface did not appear in the guest. See 'dmesg' there: its kernel needs ACPI hotplug");
         }
@@ -52,11 +54,18 @@ void interface_configure(const struct frame *frame) {
     free(text);
 }
 
+static void unbind(const struct frame *frame) {
+    char name[IFNAMSIZ];
+    if (if_indextoname((unsigned int)interface_of(frame), name) != NULL) {
+        mmio_release("net", name);
+    }
+}
+
 void interface_release(const struct frame *frame) {
     int interface = interface_of(frame);
     if (interface != 0 && !network_release(interface)) {
         fail(frame->stream, errno, "the guest cannot take the network interface down");
     } else {
-        send_frame(F_DONE, frame->stream, NULL, 0);
+        job_start(frame, unbind, NULL);
     }
 }

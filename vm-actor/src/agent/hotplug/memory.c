@@ -3,6 +3,7 @@
 #include "hotplug.h"
 
 #include "../sysfs.h"
+#include "mmio.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -64,6 +65,7 @@ void memory_await(const struct frame *frame) {
         job_exit(ENODEV, "the guest's kernel cannot add memory. Use a kernel with CONFIG_MEMORY_HOTPLUG and CONFIG_VIRTIO_MEM");
     }
     while (!is_online(number_field(frame, T_SIZE, 0), block_bytes)) {
+        mmio_rescan();
         if (!job_wait("/memory/")) {
             job_exit(ETIMEDOUT, "the guest did not bring all added memory online in time. See 'dmesg' in the guest");
         }

@@ -5,6 +5,7 @@
 #include "../blocks.h"
 #include "../options.h"
 #include "../poll.h"
+#include "mmio.h"
 #include "storage.h"
 
 #include <errno.h>
@@ -149,9 +150,11 @@ void disk_release(const struct frame *frame) {
     char disk[PATH_MAX];
     if (block_with_serial(job_text(frame, T_NAME), disk, sizeof disk)) {
         release(&(struct storage){.disk = disk}, disk);
+        mmio_release("block", basename(disk));
     }
 }
 
 void folder_release(const struct frame *frame) {
     release(&(struct storage){.tag = job_text(frame, T_NAME)}, job_text(frame, T_PATH));
+    mmio_release_slot(number_field(frame, T_VALUE, UINT32_MAX));
 }

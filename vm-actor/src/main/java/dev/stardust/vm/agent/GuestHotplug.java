@@ -62,7 +62,7 @@ public final class GuestHotplug {
         return run(SET_ONLINE_CPUS, fields, "change its vCPUs");
     }
 
-    /** Loads a driver, before or after its device is added. With {@code MEMORY}, new memory goes online as removable. */
+    /** Loads a driver and probes new devices. On Stardust's VMM, a virtio-mem device or a balloon in a reused slot appears only through this request. With {@code MEMORY}, new memory goes online as removable. */
     public CompletionStage<Void> prepare(Driver driver) {
         return run(LOAD_DRIVER, named(driver.module), "load the driver " + driver.module);
     }
@@ -97,6 +97,11 @@ public final class GuestHotplug {
     /** Like {@link #releaseDisk}, for all mounts of a host directory. The path names it in errors. */
     public CompletionStage<Void> releaseFolder(String tag, String path) {
         return run(RELEASE_FOLDER, named(tag).add(AgentFields.PATH, path), "release " + path);
+    }
+
+    /** Also unbinds the driver from the device's slot in the machine layout, which Stardust's VMM waits for. */
+    public CompletionStage<Void> releaseFolder(String tag, String path, int slot) {
+        return run(RELEASE_FOLDER, named(tag).add(AgentFields.PATH, path).add(AgentFields.VALUE, slot), "release " + path);
     }
 
     /**
