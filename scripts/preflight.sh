@@ -172,6 +172,8 @@ missing_packages() { # purpose
       command -v sbsign >/dev/null || wanted+=(sbsigntool)
       command -v openssl >/dev/null || wanted+=(openssl)
       [ -e /usr/share/shim/debian-uefi-ca.der ] || wanted+=(shim-unsigned)
+      [ -x /usr/bin/node ] || wanted+=(nodejs)
+      [ -x /usr/bin/python3 ] || wanted+=(python3)
       command -v skopeo >/dev/null || wanted+=(skopeo)
       command -v tcpdump >/dev/null || wanted+=(tcpdump)
       ;;

@@ -63,7 +63,7 @@ final class GcBench {
         run("deploy "
                 + Files.writeString(
                         directory.resolve("vm.yaml"),
-                        "{name: %s, vms: [{name: %s, image: jvm, balloon: true, memory: 1GiB, command: [sleep, '100000'], fastBoot: {cachedBootState: %b}}]}"
+                        "{name: %s, vms: [{name: %s, image: jvm, memory: 1GiB, command: [sleep, '100000'], fastBoot: {cachedBootState: %b}}]}"
                                 .formatted(vm, vm, cached)));
     }
 

@@ -55,7 +55,7 @@ public final class GcGuest {
                         modules.toString(),
                         "/usr/share/nodejs")
                 .filter(path -> Files.exists(Path.of(path)))
-                .forEach(path -> External.run(TIMEOUT_S, List.of("cp", "-a", "--parents", path, root.toString())));
+                .forEach(path -> External.run(TIMEOUT_S, List.of("cp", "-a", path, root + path)));
         addLibraries(root, programs);
         External.run(
                 TIMEOUT_S,
@@ -80,7 +80,7 @@ public final class GcGuest {
 
     private static Path base(Path root) throws IOException {
         for (String directory :
-                List.of("bin", "dev", "etc/stardust", "lib", "lib64", "proc", "run", "sys", "tmp", "usr/bin")) {
+                List.of("bin", "dev", "etc/stardust", "lib", "lib64", "proc", "run", "sys", "tmp", "usr/bin", "usr/lib", "usr/share")) {
             Files.createDirectories(root.resolve(directory));
         }
         Files.setAttribute(root.resolve("tmp"), "unix:mode", 01777);

@@ -34,7 +34,7 @@ class PortableGcTest {
 
     @Test
     void aCollectionRunsHooksAndReturnsMemory() throws Exception {
-        pair.run("-d", "--name", "littered", "--balloon", "busybox", "sleep", "1000")
+        pair.run("-d", "--name", "littered", "busybox", "sleep", "1000")
                 .ok();
         pair.shell("littered", "dd if=/dev/zero of=/dev/shm/garbage bs=1M count=64");
         addHook("littered", "broken", "exit 3");
@@ -155,7 +155,7 @@ class PortableGcTest {
         cli("deploy "
                         + Files.writeString(
                                 directory.resolve("tidy.yaml"),
-                                "{name: tidy, vms: [{name: tidy, image: busybox, balloon: true, hypervisor: "
+                                "{name: tidy, vms: [{name: tidy, image: busybox, hypervisor: "
                                         + PortableNodes.HYPERVISOR + ", command: [sleep, '1000']" + fields + "}]}"))
                 .ok();
     }
@@ -203,7 +203,6 @@ class PortableGcTest {
     }
 
     private static void assertReclaimed(long mib, JsonNode result) {
-        System.out.println("DBG " + result);
         assertTrue(result.at("/collection/reclaimedBytes").asLong() >= mib << 20, result.toString());
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -75,13 +76,20 @@ final class GcSequence {
     }
 
     private CompletionStage<GcReport> runInGuest(boolean collect) {
-        return agents.agent(vm, false, remainingMs()).thenCompose(agent -> attachBalloon()
+        return agents.agent(vm, false, remainingMs()).thenCompose(agent -> attachBalloon(agent)
                 .thenCompose(attached -> GuestCollector.run(agent, vm, collect, remainingMs())));
     }
 
-    private CompletionStage<Void> attachBalloon() {
+    /** The ping keeps a guest that hangs from starting a hotplug change, which would outlast the deadline. */
+    private CompletionStage<Void> attachBalloon(GuestAgent agent) {
         CompletableFuture<VmReply> reply = new CompletableFuture<>();
-        reply.complete(VmReply.done(vm)); // ATTACH
+        agent.ping().whenComplete((pong, failure) -> {
+            if (failure != null) {
+                reply.completeExceptionally(failure);
+            } else if (!reply.isDone()) {
+                host.tell(new HostActor.AttachBalloon(vm, reply::complete));
+            }
+        });
         return reply.completeOnTimeout(timedOut(), remainingMs(), TimeUnit.MILLISECONDS)
                 .thenAccept(VmReply::orThrow);
     }
