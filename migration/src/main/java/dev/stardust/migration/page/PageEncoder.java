@@ -188,8 +188,8 @@ public final class PageEncoder implements AutoCloseable {
      * @return whether the encoder now makes that assumption
      */
     public boolean targetBeginsAs(KnownPages file, PageHasher theirs, DirtyBitmap touched) {
-        // The index of a larger memory may be truncated.
-        DirtyBitmap held = base != null || sequence > 0 || memory.pages() > KnownPages.MOST
+        // A full index may be truncated.
+        DirtyBitmap held = base != null || sequence > 0 || file.entries() >= KnownPages.MOST
                 ? null
                 : file.ofOneFile(memory.pages()).orElse(null);
         if (held == null) {

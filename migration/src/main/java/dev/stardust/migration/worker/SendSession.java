@@ -1,5 +1,6 @@
 package dev.stardust.migration.worker;
 
+import dev.stardust.hypervisor.machine.MachineLayout;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.cluster.stream.StreamSender;
@@ -262,7 +263,7 @@ final class SendSession {
             // The target starts as the base, but an untouched page of this RAM is zero.
             BaseMemory.addData(formerBase, pending);
         }
-        encoder.untouched(pending.pages() - pending.cardinality());
+        encoder.untouched(Math.max(0, pending.pages() - unusedHeadroomPages() - pending.cardinality()));
         disks = resources.add(new SourceDisks(vm.disks()));
         out.awaitTarget();
         for (MemoryTransfer block : vm.blocks()) {
@@ -270,7 +271,14 @@ final class SendSession {
         }
     }
 
-    private RoundStats sendRound(int number, Slowing slowing) throws IOException {
+    /** The statistics count only the memory that the guest has. */
+private long unusedHeadroomPages() {
+MachineLayout layout = vm.spec().layout();
+long mib = layout == null ? 0 : layout.totalHeadroomMib() - layout.addedMib().stream().mapToLong(Integer::longValue).sum();
+return (mib << 20) / DirtyBitmap.PAGE_SIZE;
+}
+
+private RoundStats sendRound(int number, Slowing slowing) throws IOException {
         long beganNs = System.nanoTime();
         long bytesBefore = out.bytes();
         sendPending(number, slowing, false);

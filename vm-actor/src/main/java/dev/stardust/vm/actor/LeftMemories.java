@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.Daemons;
@@ -185,8 +186,8 @@ public final class LeftMemories implements AutoCloseable {
         if (sort.equals(ALONE) || Files.exists(file(vm)) || !filesOfGroup(sort).isEmpty()) {
             return Optional.empty();
         }
-        return catalog.now().vms().values().stream()
-                .map(VmEntry::spec)
+        // Only the host's records have the hardware, which determines the size of the memory file.
+        return new VmRecords(records).all().values().stream().map(VmRecord::spec)
                 .filter(other -> host.machine(other.name())
                         .filter(machine -> machine.tag().isEmpty())
                         .isPresent())
@@ -207,7 +208,7 @@ public final class LeftMemories implements AutoCloseable {
     private synchronized Path add(Path written, ResolvedSpec vm) throws IOException {
         // The worker that wrote the file is not trusted.
         if (!Files.isRegularFile(written, LinkOption.NOFOLLOW_LINKS)
-                || Files.size(written) != (long) vm.memoryMib() << 20) {
+                || Files.size(written) != (long) vm.mappedMib() << 20) {
             throw new IOException("the worker wrote a memory file of the wrong type or size");
         }
         // Ext4 flushes a file at once when it replaces another, which would delay other syncs.
@@ -273,7 +274,7 @@ public final class LeftMemories implements AutoCloseable {
                 && files.get(0).endsWith(OWN)
                 && !lent.contains(own)
                 && Files.getLastModifiedTime(files.get(0)).equals(synced.get(own))
-                && Files.size(files.get(0)) == (long) vm.memoryMib() << 20;
+                && Files.size(files.get(0)) == (long) vm.mappedMib() << 20;
         if (gives) {
             Files.deleteIfExists(own);
         }
@@ -321,15 +322,30 @@ public final class LeftMemories implements AutoCloseable {
         for (Path file : newestFirst()) {
             String name = file.getFileName().toString();
             boolean old = Files.getLastModifiedTime(file).toInstant().plus(LIFE).isBefore(Instant.now());
-            if (old || Files.size(file) > room || !name.startsWith(filePrefix(name.split("\\.", 2)[0]))) {
+            long bytes = dataBytes(file);
+            if (old || bytes > room || !name.startsWith(filePrefix(name.split("\\.", 2)[0]))) {
                 Files.delete(file);
             } else {
-                room -= Files.size(file);
+                room -= bytes;
             }
         }
     }
 
-    /** Stops the periodic cleanup. */
+    /** Excludes holes, such as the VM's unused memory headroom. */
+private static long dataBytes(Path path) throws IOException {
+try (NativeFile file = NativeFile.openRead(path)) {
+long size = file.size();
+long bytes = 0;
+for (long at = file.nextData(0); at < size; ) {
+long end = Math.min(file.nextHole(at), size);
+bytes += end - at;
+at = file.nextData(end);
+}
+return bytes;
+}
+}
+
+/** Stops the periodic cleanup. */
     @Override
     public void close() {
         cleaner.shutdown();

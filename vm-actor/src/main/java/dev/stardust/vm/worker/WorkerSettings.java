@@ -84,7 +84,7 @@ public record WorkerSettings(
 
     /** Returns the {@code -Xmx} option for a worker. */
     static String heap(WorkerUse use) {
-        int alone = use.only() == null ? 0 : use.only().memoryMib() / GUEST_MIB_PER_HEAP_MIB;
+        int alone = use.only() == null ? 0 : use.only().machineSpec().mappedMib() / GUEST_MIB_PER_HEAP_MIB;
         if (use.only() != null && use.only().persistent() != null) {
             alone += (int) (use.only().persistent().sizeBytes() >> 20) / GUEST_MIB_PER_HEAP_MIB;
         }

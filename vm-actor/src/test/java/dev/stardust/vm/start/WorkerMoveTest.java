@@ -150,6 +150,7 @@ class WorkerMoveTest {
         moves.move(VM, now, withVolume);
 
         assertNotEquals(shared, machine.workerPid());
+assertEquals("{\"volumes\":{\"" + data + "/volumes/v\":true},\"connects\":false,\"userNetwork\":false,\"ports\":[]}", Files.readAllLines(Path.of(machine.workerFolder() + ".access")).get(1));
         assertContinues();
         assertFalse(moves.isNeeded(now, withVolume));
         assertTrue(moves.isNeeded(now, now), "the worker can still read the volume");
@@ -233,7 +234,7 @@ class WorkerMoveTest {
         assertEquals(
                 all.size(),
                 all.stream().map(line -> line.split(" ", 3)[1]).distinct().count());
-        assertTrue(all.get(all.size() - 1).contains("errors=0"), all::toString);
+        assertTrue(all.get(all.size() - 1).matches(".* errors=0 .* disk_errors=0"), all::toString);
         assertEquals(
                 Phase.RUNNING,
                 await(workers.machine("a").orElseThrow().status()).phase());
