@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import java.util.ArrayList;
 import dev.stardust.chaos.Cli;
@@ -70,16 +71,8 @@ fill("/ram/a", 5);
 fill("/run/persistent/a", 1);
 change("device", "add", VM, "--volume", VM + ":/data:replicated");
 
-Member node = pair.first();
-FutureTask<Cli.Answer> detach = new FutureTask<>(() -> pair.cli().run("device", "rm", VM, "/data"));
-new Thread(detach).start();
-Path state = node.data().resolve("records/" + VM + "/move/saved/state");
-while (!Files.exists(state)) { assertFalse(detach.isDone()); Thread.sleep(2); }
-LocalCluster.killNode(node);
-detach.get();
-pair.nodes().start(node);
-pair.nodes().awaitState(node, "member", PortableNodes.LIMIT_MS);
-check();
+Path state = pair.first().data().resolve("records/" + VM + "/move/saved/state");
+killNodeDuring(() -> Files.exists(state), "device", "rm", VM, "/data");
 try (InputStream page = URI.create("http://127.0.0.1:" + port + "/ram/sums").toURL().openConnection(java.net.Proxy.NO_PROXY).getInputStream()) {
 assertEquals(pair.shell(VM, "cat /ram/sums"), new String(page.readAllBytes(), StandardCharsets.UTF_8));
 }
@@ -88,6 +81,32 @@ String sum = pair.shell(VM, "echo more >> /run/persistent/a; md5sum /run/persist
 pair.cli().runLong("restart", VM).ok();
 pair.awaitReady(VM);
 assertEquals(sum, pair.shell(VM, "md5sum /run/persistent/a"));
+}
+
+@Test void aDiskGrowsAlthoughTheNodeIsKilledBeforeItRecordsThat() throws Exception {
+start();
+fill("/a", 2);
+change("snapshot", "create", VM, "--type", "disk");
+Path delta = pair.first().vmFolder(VM).resolve("disk-0.delta");
+killNodeDuring(() -> delta.toFile().length() > 1L << 30, "update", VM, "--disk-size", "1GiB");
+pair.shell(VM, "for i in $(seq 60); do grep -q 2097152 /sys/block/vda/size && exit; sleep 1; done; false");
+change("update", VM, "--disk-size", "1GiB");
+migrate(pair.second());
+String sum = pair.shell(VM, "md5sum /a");
+pair.cli().runLong("restart", VM).ok();
+pair.awaitReady(VM);
+assertEquals(sum, pair.shell(VM, "md5sum /a"));
+}
+
+private void killNodeDuring(BooleanSupplier point, String... command) throws Exception {
+FutureTask<Cli.Answer> running = new FutureTask<>(() -> pair.cli().runLong(command));
+new Thread(running).start();
+while (!point.getAsBoolean()) { if (running.isDone()) { throw new AssertionError("finished too early: " + running.get()); } Thread.sleep(2); }
+LocalCluster.killNode(pair.first());
+pair.nodes().start(pair.first());
+pair.nodes().awaitState(pair.first(), "member", PortableNodes.LIMIT_MS);
+running.get();
+check();
 }
 
 private void start(String... options) throws Exception {
@@ -104,8 +123,8 @@ pair.shell(VM, "dd if=/dev/urandom of=" + file + " bs=1M count=" + mib + " && md
 }
 
 private void migrate(Member target) throws Exception {
-JsonNode result = new ObjectMapper().readTree(change("migrate", VM, "--to", target.name(), "--json"));
-long skipped = result.findValue("zeroPages").asLong() + result.findValue("basePages").asLong();
+JsonNode result = new ObjectMapper().readTree(change("migrate", VM, "--to", target.name(), "-o", "json"));
+long skipped = result.findValue("zero").asLong() + result.findValue("base").asLong();
 assertTrue(skipped <= 512 * PAGES_PER_MIB, "the headroom is not counted: " + result);
 }
 

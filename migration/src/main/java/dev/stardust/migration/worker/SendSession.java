@@ -1,5 +1,6 @@
 package dev.stardust.migration.worker;
 
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.hypervisor.machine.MachineLayout;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.Blake3;
@@ -285,7 +286,7 @@ private RoundStats sendRound(int number, Slowing slowing) throws IOException {
         RoundCounts counts = encoder.endRound(number, false);
         // Wait for the target to catch up, so that its work does not add to the downtime. A few bytes can refer to GiB
         // of pages to copy, and the target waits for its QEMU to start at the end of the first round.
-        if ((number == 1 && vm.spec().qemu() != null)
+        if ((number == 1 && vm.spec().hypervisor().has(Capability.CHILD_PROCESS))
                 || counts.sentPages() + counts.samePages() + counts.diskBlocks() >= AWAITED_PAGES
                 || System.nanoTime() - beganNs > LIVENESS_CHECK_NS) {
             out.awaitTaken();

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.cluster.protocol.Causes;
@@ -282,7 +283,7 @@ public final class LeftMemories implements AutoCloseable {
     }
 
     private static boolean canMap(ResolvedSpec vm) {
-        return vm.hypervisor() == Hypervisor.KVM
+        return vm.hypervisor().has(Capability.REUSE_MEMORY)
                 && SavedState.of(vm).isEmpty()
                 && vm.extras().folders().isEmpty();
     }

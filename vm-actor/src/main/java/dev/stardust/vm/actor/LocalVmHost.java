@@ -431,6 +431,9 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         for (VmRecord record : records.all().values()) {
             workers.machine(record.name())
                     .ifPresent(machine -> takeOver(record.name(), () -> recordLastStep(record, machine)));
+            if (record.state() == VmState.RUNNING && record.spec().extras().hardware() != null) {
+                takeOver(record.name(), () -> recordGrownDisks(record.name()));
+            }
         }
         Set<String> inUse = new HashSet<>();
         for (VmRecord record : records.all().values()) {
@@ -450,6 +453,14 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
             }
         }
         memories.removeLeftovers(inUse);
+    }
+
+    private void recordGrownDisks(String vm) throws IOException {
+        VmRecord record = records.find(vm).orElseThrow();
+        ResolvedSpec actual = growth.recover(record.spec());
+        if (!actual.equals(record.spec())) {
+            records.save(record.withSpec(actual));
+        }
     }
 
     /** Continues the VMs that were moving between workers when the node stopped, if they are still assigned here. */

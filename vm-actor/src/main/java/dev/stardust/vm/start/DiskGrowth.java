@@ -1,5 +1,6 @@
 package dev.stardust.vm.start;
 
+import java.util.Objects;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.DiskRebase;
@@ -54,12 +55,15 @@ public final class DiskGrowth {
         return ExtentMap.open(layers.extents()).sizeBytes();
     }
 
-    /** Cancels any growth that a killed node left running, and returns the spec with the disks as they are. */
+    /**
+     * Cancels any growth that a killed node left running, and returns the spec with the disks as they are. A grown disk
+     * keeps its former manifest as {@code wanted}, so that the repeated request still notifies the guest.
+     */
     public ResolvedSpec recover(ResolvedSpec vm) throws IOException {
         List<ResolvedSpec.Disk> actual = new ArrayList<>();
         for (ResolvedSpec.Disk disk : vm.disks()) {
             String manifest = settledManifest(vm, actual.size());
-            actual.add(manifest.equals(disk.manifest()) ? disk : disk.savedAs(manifest));
+            actual.add(manifest.equals(disk.manifest()) ? disk : new ResolvedSpec.Disk(manifest, disk.readOnly(), disk.limit(), disk.image(), Objects.requireNonNullElse(disk.wanted(), disk.manifest()), disk.imageUnknown()));
         }
         return vm.withSystem(actual, vm.linux(), vm.workload());
     }

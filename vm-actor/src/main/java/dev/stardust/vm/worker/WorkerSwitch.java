@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import java.util.List;
 import java.util.Optional;
@@ -71,7 +72,7 @@ public final class WorkerSwitch implements AutoCloseable {
                 spec.persistent(),
                 spec.layout());
         run(() -> {
-            target = workers.spawn(new WorkerUse(all, spec.qemu() != null, false, permit != null, true));
+            target = workers.spawn(new WorkerUse(all, spec.hypervisor().has(Capability.CHILD_PROCESS), false, permit != null, true));
             target.creating++;
         });
         workers.permitted(target, permit).join();

@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.vm.driver.Capability;
 import java.nio.file.Path;
 
 /**
@@ -55,7 +56,7 @@ public record WorkerUse(CreateMachine only, boolean qemu, boolean spare, boolean
 
     /** Describes a dedicated or shared worker for that VM. */
     static WorkerUse of(CreateMachine vm, boolean strict) {
-        return new WorkerUse(strict ? vm : null, vm.qemu() != null);
+        return new WorkerUse(strict ? vm : null, vm.hypervisor().has(Capability.CHILD_PROCESS));
     }
 
     /** Returns the prefix of the worker's directory name. */
