@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import java.net.URI;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import java.util.ArrayList;

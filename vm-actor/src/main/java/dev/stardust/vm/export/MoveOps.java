@@ -1,5 +1,7 @@
 package dev.stardust.vm.export;
 
+import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.libc.MappedMemory;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.cluster.protocol.Causes;
@@ -13,14 +15,12 @@ import dev.stardust.vm.worker.WorkerException;
 import dev.stardust.vm.worker.WorkerOp;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.stream.LongStream;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
@@ -49,8 +49,6 @@ public final class MoveOps {
 
     static final String MEMORY = "memory";
     static final String BLOCK = "block-";
-
-    private static final long PIECE_BYTES = 8 << 20;
 
     /** The directory of the files. {@code base} is the saved memory that the VM once started from, or null. */
     public record Location(String directory, String base) {}
@@ -133,22 +131,14 @@ public final class MoveOps {
             if (file.size() != size) {
                 throw new IOException("the saved RAM has " + file.size() + " bytes, but the machine has " + size);
             }
-            LongStream.range(0, (size + PIECE_BYTES - 1) / PIECE_BYTES)
-                    .parallel()
-                    .forEach(piece ->
-                            loadPiece(file, memory, piece * PIECE_BYTES, Math.min(size, (piece + 1) * PIECE_BYTES)));
-        }
-    }
-
-    private static void loadPiece(NativeFile file, GuestMemory memory, long from, long to) {
-        try {
-            for (long at = file.nextData(from); at < to; ) {
-                long end = Math.min(file.nextHole(at), to);
-                file.read(at, memory.address() + at, end - at);
-                at = file.nextData(end);
+            try (MappedMemory saved = file.map(false)) {
+                for (long at = file.nextData(0); at < size; ) {
+                    // Writing to the RAM's file is faster than faulting its pages in.
+                    long bytes = Math.min(file.nextHole(at), size) - at;
+                    long written = Libc.C.pwrite(memory.file(), saved.address() + at, bytes, at);
+                    at = file.nextData(at + Libc.check(written, "copying the saved RAM"));
+                }
             }
-        } catch (IOException e) {
-            throw new UncheckedIOException(e.getMessage(), e);
         }
     }
 
