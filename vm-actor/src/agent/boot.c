@@ -2,13 +2,12 @@
 #include "boot.h"
 
 #include "agent.h"
-#include "children.h"
 #include "cmdline.h"
+#include "deferred.h"
 #include "identity.h"
 #include "modules.h"
 #include "mounts.h"
 #include "persistent/persistent.h"
-#include "power.h"
 #include "resolver.h"
 #include "root.h"
 
@@ -21,7 +20,6 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -110,17 +108,6 @@ void boot_follow(int proc) {
     modules_of_image("virtio_net", "virtio_console", "vmw_vsock_virtio_transport");
 }
 
-/* Does deferred work in a child: loads the remaining modules and frees the memory of the initramfs. */
-static void tidy_later(int first_root) {
-    pid_t pid = fork();
-    if (pid == 0) {
-        modules_for_later();
-        root_free(first_root);
-        _exit(0);
-    }
-    child_expect(pid, power_buttons);
-}
-
 static void begin_console(void) {
     int fd = open("/dev/console", O_RDWR | O_NOCTTY);
     for (int i = 0; fd >= 0 && i < 3; i++) {
@@ -144,27 +131,6 @@ static void begin_system(void) {
     reboot(RB_DISABLE_CAD); /* Ctrl-Alt-Del now sends a signal. */
 }
 
-/* Loads the drivers and mounts the root, in parallel if requested. */
-static bool drivers_and_root(void) {
-    enum drivers wanted = cmdline_word("stardust.delayed") != NULL ? DRIVERS_NEEDED : DRIVERS_ALL;
-    pid_t beside = -1;
-    if (cmdline_word("stardust.parallel") != NULL) {
-        modules_for_some(DRIVERS_OF_DISKS);
-        beside = fork();
-    }
-    if (beside <= 0) {
-        modules_for_some(wanted);
-    }
-    if (beside == 0) {
-        _exit(0);
-    }
-    bool mounted = root_mount();
-    if (beside > 0) {
-        waitpid(beside, NULL, 0);
-    }
-    return mounted;
-}
-
 static bool boot_own(char **arguments, char **variables) {
     mounts_begin();
     begin_console();
@@ -172,7 +138,9 @@ static bool boot_own(char **arguments, char **variables) {
     int program = open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
     int first_root = open("/", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     modules_read();
-    if (!drivers_and_root()) {
+    enum drivers wanted = cmdline_word("stardust.delayed") != NULL ? DRIVERS_NEEDED : DRIVERS_ALL;
+    modules_for_devices(wanted, cmdline_word("stardust.parallel") != NULL);
+    if (!root_mount()) {
         return false;
     }
     if (persistent_is_wanted()) {
@@ -193,12 +161,12 @@ static bool boot_own(char **arguments, char **variables) {
     if (persistent_is_wanted()) {
         persistent_begin(!other); /* The host asks for the result. */
     }
+    modules_await();
+    deferred_schedule(first_root);
     if (other) {
         leave_agent(program, "-");
+        deferred_start();
     }
-    root_grow_late();
-    tidy_later(first_root);
-    close(first_root);
     close(program);
     return !other || become(init, arguments, variables);
 }

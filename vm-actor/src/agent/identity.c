@@ -2,6 +2,7 @@
 #include "identity.h"
 
 #include "cmdline.h"
+#include "deferred.h"
 #include "hold.h"
 #include "poll.h"
 #include "resolver.h"
@@ -154,13 +155,11 @@ static void sync_file(const char *path) {
     }
 }
 
-static void keep_identity(void);
-
 /* Deferred, because an emulated guest that has just resumed needs a third of a second to reach its disk. */
-static struct timer keeping = {.fire = keep_identity};
+static struct timer keeping = {.fire = identity_sync};
 
 /* The owner comes last. If it survived a power cut and the new keys did not, they would stay empty and sshd would not start. */
-static void keep_identity(void) {
+void identity_sync(void) {
     static const char *const files[] = {"/etc/machine-id", "/var/lib/dbus/machine-id", "/etc/hostname", "/etc/hosts"};
     for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
         sync_file(files[i]);
@@ -233,11 +232,13 @@ void identity_claim_disk(bool init_runs) {
             replace_host_keys(init_runs);
         }
     }
-    /* Synced at once: after a power cut the next boot would replace keys that clients already know. */
     if (!put_owner(id)) {
         dprintf(2, "stardust-agent: cannot write %s: %m\n", owner_file);
     }
-    keep_identity();
+    /* Keys are always synced at once: after a power cut the next boot would replace keys that clients already know. */
+    if (init_runs || !deferred_is_lazy() || has_host_keys()) {
+        identity_sync();
+    }
 }
 
 /* --- after saved memory was resumed --- */

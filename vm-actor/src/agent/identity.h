@@ -9,6 +9,8 @@ void identity_first_machine_id(void);
 
 /* At boot: replaces the machine id and SSH host keys on the root disk, unless they belong to the VM that `stardust.id=` names. */
 void identity_claim_disk(bool init_runs);
+/* Flushes the files that make up the identity. */
+void identity_sync(void);
 
 /* Serves the request for a new identity, in a guest that resumes saved memory. */
 void identity_renew(const struct frame *frame);

@@ -1,6 +1,9 @@
 #define _GNU_SOURCE
 #include "modules.h"
 
+#include "process.h"
+#include "sysfs.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -15,7 +18,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { MAX_RULES = 256, MAX_NEEDS = 16, LINE_BYTES = 4096 };
+enum { MAX_RULES = 256, MAX_NEEDS = 16, LINE_BYTES = 4096, PATTERN_BYTES = 64, FIRST_OWN_FD = 3 };
 
 static const char folder_path[] = "/modules";
 static const char hotplug_prefix[] = "hotplug-";
@@ -26,6 +29,7 @@ static struct rule {
     char *files[MAX_NEEDS];
     int count;
     bool done;
+    pid_t loader; /* the process that applies the rule in parallel, if positive */
 } rules[MAX_RULES];
 static int rule_count;
 
@@ -118,6 +122,11 @@ void modules_use(int directory) {
     fcntl(folder, F_SETFD, FD_CLOEXEC);
 }
 
+void modules_close_others(void) {
+    modules_use(dup2(folder, FIRST_OWN_FD));
+    process_close_from(folder < 0 ? FIRST_OWN_FD : FIRST_OWN_FD + 1);
+}
+
 /* Returns 0, or the errno of the first file that failed. */
 static int apply(struct rule *rule) {
     int first = 0;
@@ -138,52 +147,50 @@ static enum drivers kind_of(const struct rule *rule) {
     return strstr("-virtio_rng.ko -virtio_scsi.ko -sd_mod.ko -sr_mod.ko", name) != NULL ? DRIVERS_ALL : DRIVERS_NEEDED;
 }
 
-/* Loads the modules for a device with that modalias. */
-static bool load_for(const char *name, enum drivers which) {
-    bool any = false;
-    for (int i = 0; i < rule_count; i++) {
-        if (!rules[i].done && fnmatch(rules[i].pattern, name, 0) == 0 && kind_of(&rules[i]) <= which) {
-            apply(&rules[i]);
-            any = true;
-        }
-    }
-    return any;
-}
-
-static bool load_for_all(const char *files, enum drivers which) {
-    glob_t found;
-    bool any = false;
-    if (glob(files, 0, NULL, &found) != 0) {
-        return false;
-    }
+/* Calls `action` for each new rule that matches a device on these buses. */
+static void each_match(const char *buses, enum drivers which, int (*action)(struct rule *)) {
+    char pattern[PATTERN_BYTES];
+    glob_t found = {0};
+    snprintf(pattern, sizeof pattern, "/sys/bus/%s/devices/*", buses);
+    glob(pattern, GLOB_BRACE, NULL, &found);
     for (size_t i = 0; i < found.gl_pathc; i++) {
-        char name[LINE_BYTES];
-        int fd = open(found.gl_pathv[i], O_RDONLY | O_CLOEXEC);
-        ssize_t n = fd < 0 ? -1 : read(fd, name, sizeof name - 1);
-        if (fd >= 0) {
-            close(fd);
-        }
-        if (n > 0) {
-            name[n] = 0;
-            name[strcspn(name, "\n")] = 0;
-            any = load_for(name, which) || any;
+        const char *alias = sysfs_read("%s/modalias", found.gl_pathv[i]);
+        for (struct rule *rule = rules; rule < rules + rule_count; rule++) {
+            if (!rule->done && fnmatch(rule->pattern, alias, 0) == 0 && kind_of(rule) <= which) {
+                action(rule);
+            }
         }
     }
     globfree(&found);
-    return any;
 }
 
-bool modules_for_devices(void) {
-    return modules_for_some(DRIVERS_ALL);
-}
-
-bool modules_for_some(enum drivers which) {
-    bool any = false;
-    /* A new driver can expose more devices; virtio_pci, for example, exposes the virtio devices. */
-    while (load_for_all("/sys/bus/*/devices/*/modalias", which) || load_for_all("/sys/class/input/input*/modalias", which)) {
-        any = true;
+/* Disk drivers are left to the caller, which needs them next. So is any rule for which there is no process. */
+static int apply_in_child(struct rule *rule) {
+    rule->loader = kind_of(rule) == DRIVERS_OF_DISKS ? -1 : fork();
+    if (rule->loader == 0) {
+        _exit(apply(rule));
     }
-    return any;
+    rule->done = rule->loader > 0;
+    return 0;
+}
+
+/* The drivers of each bus expose the devices of the next. */
+void modules_for_devices(enum drivers which, bool parallel) {
+    each_match("{pci,platform}", which, apply);
+    if (parallel) {
+        each_match("virtio", which, apply_in_child);
+    }
+    each_match("virtio", which, apply);
+    each_match("scsi", which, apply);
+}
+
+void modules_await(void) {
+    for (const struct rule *rule = rules; rule < rules + rule_count; rule++) {
+        if (rule->loader > 0) {
+            waitpid(rule->loader, NULL, 0);
+        }
+    }
+    each_match("scsi", DRIVERS_ALL, apply);
 }
 
 void modules_for(const char *pattern) {
@@ -195,7 +202,7 @@ void modules_for(const char *pattern) {
 }
 
 void modules_for_filesystem(const char *type) {
-    char pattern[64];
+    char pattern[PATTERN_BYTES];
     snprintf(pattern, sizeof pattern, "fs-%s", type);
     modules_for(pattern);
 }
@@ -217,7 +224,7 @@ static int delete_unless_for_hotplug(const char *file) {
 
 void modules_for_later(void) {
     modules_for("later");
-    modules_for_devices();
+    modules_for_devices(DRIVERS_ALL, false);
     each_file(delete_unless_for_hotplug);
 }
 

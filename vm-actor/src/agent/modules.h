@@ -10,11 +10,12 @@
  * immediately in name order.
  */
 void modules_read(void);
-/* Loads the modules for the devices that are present. Returns whether there were any. */
-bool modules_for_devices(void);
-/* Subsets of the drivers, for modules_for_some(). */
+/* Subsets of the drivers. Each includes the previous one. */
 enum drivers { DRIVERS_OF_DISKS, DRIVERS_NEEDED, DRIVERS_ALL };
-bool modules_for_some(enum drivers which);
+/* Loads the drivers of the devices that are present. With `parallel`, it waits only for those of disks. */
+void modules_for_devices(enum drivers which, bool parallel);
+/* Waits for the drivers that are loading in parallel. */
+void modules_await(void);
 /* Loads the modules of the lines with exactly this pattern. */
 void modules_for(const char *pattern);
 void modules_for_filesystem(const char *type);
@@ -29,5 +30,7 @@ void modules_of_image(const char *first, const char *second, const char *third);
 int modules_directory(void);
 /* Sets that descriptor in a process that has inherited it. */
 void modules_use(int directory);
+/* In a child: closes all descriptors but the standard three and that of /modules. */
+void modules_close_others(void);
 
 #endif

@@ -2,6 +2,7 @@
 #include "network.h"
 
 #include "cmdline.h"
+#include "deferred.h"
 #include "dhcp.h"
 #include "netlink.h"
 #include "poll.h"
@@ -223,7 +224,7 @@ void network_begin(void) {
     const char *problem = network_configure(wait_for_interface(), wanted);
     if (problem != NULL) {
         dprintf(2, "stardust-agent: stardust.ip=%s: %s: %s\n", wanted, problem, strerror(errno));
-    } else if (cmdline_word("stardust.lazy") == NULL) {
+    } else if (!deferred_is_lazy()) {
         wait_for_lease();
     }
 }

@@ -1,6 +1,7 @@
 #define _GNU_SOURCE
 #include "requests.h"
 
+#include "deferred.h"
 #include "filesystems.h"
 #include "little.h"
 #include "workload.h"
@@ -140,10 +141,12 @@ void request(const struct frame *frame) {
         over = true;
     } else if (frame->type == F_EXEC) {
         exec_open(frame);
+        deferred_start();
     } else if (frame->type == F_READ_FILE) {
         read_open(frame);
     } else if (frame->type == F_WRITE_FILE) {
         write_open(frame);
+        deferred_start();
     } else if (frame->type == F_CALL) {
         call(frame);
     } else if (frame->type == F_ATTACH) {

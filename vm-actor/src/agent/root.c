@@ -3,6 +3,7 @@
 
 #include "blocks.h"
 #include "cmdline.h"
+#include "deferred.h"
 #include "grow.h"
 #include "modules.h"
 #include "options.h"
@@ -34,7 +35,7 @@ static bool wait_for(const char *which) {
             return false;
         }
         nanosleep(&step, NULL);
-        modules_for_devices();
+        modules_for_devices(DRIVERS_ALL, false);
     }
     return true;
 }
@@ -70,16 +71,15 @@ bool root_mount(void) {
     if (failed < 0) {
         dprintf(2, "stardust-agent: cannot mount %s as %s: %s\n", path, type, strerror(errno));
     }
-    if (failed == 0 && cmdline_word("stardust.grow") != NULL && cmdline_word("stardust.lazy") == NULL) {
-        grow(path, new_root);
+    if (failed == 0 && !deferred_is_lazy()) {
+        root_grow(new_root);
     }
     return failed == 0;
 }
 
-void root_grow_late(void) {
-    if (cmdline_word("stardust.grow") != NULL && cmdline_word("stardust.lazy") != NULL && fork() == 0) {
-        grow(path, "/");
-        _exit(0);
+void root_grow(const char *mount_point) {
+    if (cmdline_word("stardust.grow") != NULL) {
+        grow(path, mount_point);
     }
 }
 

@@ -8,8 +8,8 @@
 bool root_mount(void);
 /* Switches this process to the new root, together with /dev, /proc and /sys. */
 bool root_switch(void);
-/* After the switch: grows the root file system in a child process, if that was deferred. */
-void root_grow_late(void);
+/* Grows the root file system to the size of its disk, if the kernel command line asks for that. */
+void root_grow(const char *mount_point);
 /* Deletes the files of the initramfs, except for its modules, without crossing into other file systems. */
 void root_free(int folder);
 

@@ -1,6 +1,7 @@
 /* Guest-wide operations: metrics, clock, file system freeze and shutdown. */
 #define _GNU_SOURCE
 #include "agent.h"
+#include "deferred.h"
 #include "filesystems.h"
 #include "hold.h"
 #include "hotplug/hotplug.h"
@@ -221,6 +222,7 @@ void call(const struct frame *frame) {
         break;
     case OP_START_WORKLOAD:
         workload_start(frame);
+        deferred_start();
         break;
     case OP_WORKLOAD_STATUS:
         workload_status(frame);

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <sys/wait.h>
@@ -124,6 +125,16 @@ static void volatile_copy_is_wiped(void) {
     CHECK(unmark_persistent(page, PAGE) == 0 && is_filled(page, PAGE, 4) && size_of("wiped") == 0);
 }
 
+static void region_survives_a_failed_unmark(void) {
+    struct rlimit before;
+    char *memory = anonymous(NULL, MIB, 9);
+    CHECK(mark_persistent_as("kept", memory, MIB, 0600) == 0 && getrlimit(RLIMIT_DATA, &before) == 0);
+    CHECK(setrlimit(RLIMIT_DATA, &(struct rlimit){MIB, before.rlim_max}) == 0);
+    FAILS(unmark_persistent(memory, MIB), ENOMEM);
+    CHECK(setrlimit(RLIMIT_DATA, &before) == 0 && size_of("kept") == MIB);
+    CHECK(unmark_persistent(memory, MIB) == 0 && is_filled(memory, MIB, 9) && size_of("kept") == 0);
+}
+
 static void mapped_range_is_protected(void) {
     FAILS(unmark_persistent(bss, sizeof bss), EBUSY);
     CHECK(mmap(bss, sizeof bss, RW, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0) == bss);
@@ -138,6 +149,9 @@ static void permissions_are_enforced(void) {
     CHECK(is_filled(map_all("public", NULL, PROT_READ), 3 * MIB, 7));
     FAILS(grow_persistent("public", 4 * MIB), EACCES);
     FAILS(remove_persistent("public"), EPERM);
+    char *foreign = map_all("public", NULL, PROT_READ);
+    FAILS(unmark_persistent(foreign, 3 * MIB), EPERM);
+    FAILS(unmark_persistent(foreign, 3 * MIB), EPERM); /* It would be ENOENT for volatile memory. */
     FAILS(remove_persistent(label(bss)), ENOENT);
     FAILS(open(PERSISTENT_RANGES "/0/memory-check@0", O_RDONLY), EACCES);
     char *page = anonymous(NULL, PAGE, 1);
@@ -169,6 +183,7 @@ static void before(void) {
     invalid_arguments_are_rejected();
     ranges_merge_and_split();
     volatile_copy_is_wiped();
+    region_survives_a_failed_unmark();
     CHECK(mark_persistent(bss, sizeof bss) == 0);
     fill(bss, sizeof bss, 5);
     CHECK(mark_persistent(anonymous(across_windows, 2 * PAGE, 6), 2 * PAGE) == 0 && compact_persistent() == 0);

@@ -11,10 +11,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <sched.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mount.h>
 #include <unistd.h>
 
 enum { SECTOR_BYTES = 512 };
@@ -38,10 +36,7 @@ static void grow_mount(const struct mount *target) {
     if (strcmp(target->type, "ext4") != 0 && strcmp(target->type, "ext3") != 0) {
         job_exit(0, "only ext4 grows automatically: grow the %s file system at %s in the guest", target->type, target->point);
     }
-    /* With --read-only, only the mount is read-only. It becomes writable for this process alone. */
-    if (strncmp(target->options, "ro", 2) == 0 && unshare(CLONE_NEWNS) == 0) {
-        mount(NULL, target->point, NULL, MS_REMOUNT | MS_BIND, NULL);
-    }
+    grow_allow(target->point);
     int error;
     do {
         error = grow(disk, target->point);

@@ -3,7 +3,6 @@
 
 #include "../modules.h"
 #include "../poll.h"
-#include "../process.h"
 
 #include <errno.h>
 #include <linux/netlink.h>
@@ -17,8 +16,8 @@
 
 enum { MAX_JOBS = 32, TEXT_BYTES = 480, POLL_MS = 5, UEVENT_POLL_MS = 100, MAX_TIMEOUT_MS = 86400000, KERNEL_UEVENTS = 1 };
 
-/* The child's only descriptors, besides standard output and standard error. */
-enum { AGENT_FD = 0, MODULES_FD = 3 };
+/* The child's socket to the agent. */
+enum { AGENT_FD = 0 };
 
 struct result {
     int error;
@@ -85,12 +84,7 @@ static _Noreturn void run(const struct frame *frame, job_step *work, int agent) 
     deadline_ms = now_ms() + (timeout_ms < MAX_TIMEOUT_MS ? (int64_t)timeout_ms : MAX_TIMEOUT_MS);
     /* Inherited descriptors would keep the host's port and the input of commands open. */
     dup2(agent, AGENT_FD);
-    if (modules_directory() < 0) {
-        close(MODULES_FD);
-    } else {
-        modules_use(dup2(modules_directory(), MODULES_FD));
-    }
-    process_close_from(MODULES_FD + 1);
+    modules_close_others();
     work(frame);
     job_exit(0, "%s", "");
 }

@@ -572,7 +572,12 @@ static int unmark_file(const struct mapping *mapping) {
     if (mapping->offset != 0 || mapping->size != whole_pages((uint64_t)file.st_size)) {
         return failure(EINVAL);
     }
-    return unlink(mapping->path) < 0 ? -1 : move_to_volatile(mapping);
+    int fd = open(mapping->path, (mapping->protection & PROT_WRITE ? O_RDWR : O_RDONLY) | O_CLOEXEC);
+    int result = fd < 0 ? -1 : move_to_volatile(mapping);
+    if (result == 0 && (result = unlink(mapping->path)) < 0) { /* The region stays, so its mapping must too. */
+        replace(mapping->start, mapping->size, mapping->protection, fd, 0);
+    }
+    return close_with(fd, result);
 }
 
 /* Returns 1 if the mapping was persistent. */

@@ -57,6 +57,11 @@ final class GuestDisk {
 
     /** Creates an ext4 root file system with busybox. */
     static void make(LabLinux linux, Path work, Path image) throws IOException {
+        make(linux, work, image, "echo new >/etc/ssh/ssh_host_rsa_key");
+    }
+
+    /** Creates that file system with a script as its ssh-keygen. */
+    static void make(LabLinux linux, Path work, Path image, String keygenScript) throws IOException {
         Path tree = Files.createDirectory(work.resolve("tree"));
         for (String folder : List.of("bin", "etc", "proc", "sys", "dev", "run", "tmp", "root")) {
             Files.createDirectory(tree.resolve(folder));
@@ -72,7 +77,7 @@ final class GuestDisk {
         Files.writeString(tree.resolve("etc/inittab"), "::sysinit:/etc/begin\n::respawn:/bin/sleep 1000\n");
         Path begin = Files.writeString(tree.resolve("etc/begin"), BEGIN);
         begin.toFile().setExecutable(true);
-        addIdentity(tree);
+        addIdentity(tree, keygenScript);
         // A dangling link, as systemd-resolved leaves it.
         Files.createSymbolicLink(tree.resolve("etc/resolv.conf"), Path.of("../run/systemd/resolve/stub-resolv.conf"));
         External.run(
@@ -94,12 +99,12 @@ final class GuestDisk {
     }
 
     /** Adds the machine id and the host key of a system that has run before. */
-    private static void addIdentity(Path tree) throws IOException {
+    private static void addIdentity(Path tree, String keygenScript) throws IOException {
         Path id = Files.writeString(tree.resolve("etc/machine-id"), MACHINE_ID);
         Files.setLastModifiedTime(id, FileTime.fromMillis(0));
         Files.writeString(Files.createDirectory(tree.resolve("etc/ssh")).resolve("ssh_host_rsa_key"), "old\n");
         Path keygen =
-                Files.writeString(tree.resolve("bin/ssh-keygen"), "#!/bin/sh\necho new >/etc/ssh/ssh_host_rsa_key\n");
+                Files.writeString(tree.resolve("bin/ssh-keygen"), "#!/bin/sh\n" + keygenScript + "\n");
         keygen.toFile().setExecutable(true);
     }
 
