@@ -190,9 +190,9 @@ class GuestHotplugTest {
             for (String path : List.of("/first", "/second")) {
                 await(agent.mountFolder("host", path, false));
                 assertEquals("", shell("cd " + path + "; pwd >>file; mkdir -p a; mount -t tmpfs t a"));
-                assertFails("mounted at " + path + "/a", hotplug.releaseFolder("host", path));
+                assertFails("mounted at " + path + "/a", hotplug.releaseFolder("host", path, 0));
                 shell("umount " + path + "/a");
-                await(hotplug.releaseFolder("host", path));
+                await(hotplug.releaseFolder("host", path, 0));
                 assertEquals("", shell("ls " + path));
             }
             assertEquals("/first\n/second\n", Files.readString(shared.resolve("file")));

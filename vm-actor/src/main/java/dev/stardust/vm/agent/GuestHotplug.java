@@ -94,12 +94,12 @@ public final class GuestHotplug {
         return run(RELEASE_DISK, named(serial), "release the disk " + serial);
     }
 
-    /** Like {@link #releaseDisk}, for all mounts of a host directory. The path names it in errors. */
-    public CompletionStage<Void> releaseFolder(String tag, String path) {
-        return run(RELEASE_FOLDER, named(tag).add(AgentFields.PATH, path), "release " + path);
-    }
-
-    /** Also unbinds the driver from the device's slot in the machine layout, which Stardust's VMM waits for. */
+    /**
+     * Like {@link #releaseDisk}, for all mounts of a host directory.
+     *
+     * @param path names the directory in errors
+     * @param slot the device's slot in the machine layout. On Stardust's VMM, the guest unbinds that slot's driver
+     */
     public CompletionStage<Void> releaseFolder(String tag, String path, int slot) {
         return run(RELEASE_FOLDER, named(tag).add(AgentFields.PATH, path).add(AgentFields.VALUE, slot), "release " + path);
     }
