@@ -65,8 +65,7 @@ class GuestHotplugTest {
 
     @AfterAll
     static void stop() {
-        guest.close();
-        agent.close();
+        guest.close(); // This also closes the agent's connection.
     }
 
     private static String shell(String script) throws Exception {

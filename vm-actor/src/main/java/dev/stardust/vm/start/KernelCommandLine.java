@@ -1,5 +1,6 @@
 package dev.stardust.vm.start;
 
+import dev.stardust.vm.spec.FastBoot;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.persistence.PersistentDevice;
@@ -62,6 +63,10 @@ public final class KernelCommandLine {
             add(words, "swiotlb=", "noforce");
 // Linux would otherwise patch its own code when it gets a second vCPU, which stalls the guest.
 add(words, "noreplace-smp", "");
+        }
+        // Not part of the switch's stored arguments: changing those would restart VMs and void Secure Boot approvals.
+        if (FastBoot.SKIP_NONESSENTIAL.isOn(spec.boot()) && !spec.hasSecureBoot()) {
+            add(words, "initcall_blacklist=", "ftrace_check_for_weak_functions");
         }
         if (!hasOwnAddress(spec)) {
             add(words, ADDRESS, address);
