@@ -1,5 +1,6 @@
 package dev.stardust.chaos.lab.cases;
 
+import dev.stardust.hypervisor.boot.BootSpec;
 import static dev.stardust.chaos.lab.LabContext.check;
 
 import dev.stardust.chaos.lab.LabContext;
@@ -115,7 +116,9 @@ final class HotplugCase implements LinuxCase {
         MemoryDisk bootDisk = new MemoryDisk((int) MIB);
         MemoryDisk addedDisk = new MemoryDisk((int) MIB);
         LabGuest first = lab.start(
-                LinuxGuest.spec(lab, "before")
+                LinuxGuest.empty(lab, "before")
+                        .withBoot(new BootSpec(
+                                lab.files().vmlinux(), lab.files().initramfs(), lab.commandLine(), BootSpec.Protocol.PVH))
                         .withDisks(List.of(BOOT_DISK))
                         .withLayout(
                                 new MachineLayout(2 * CPU, List.of(0), HEADROOM_MIB, List.of(0, 0), Map.of("boot", 0))),
