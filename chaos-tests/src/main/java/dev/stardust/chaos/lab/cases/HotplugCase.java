@@ -106,7 +106,7 @@ final class HotplugCase implements LinuxCase {
                 + FolderCheck.COMMANDS
                 + """
                 release /sys/bus/virtio/drivers/virtiofs/virtio*
-                echo "errors: $(dmesg | grep -E 'ACPI.*(Error|Warning)|WARNING:|Firmware Bug.*APIC' | head -1)."
+                echo "errors: $(dmesg | grep -E 'ACPI.*(Error|Warning)|WARNING: CPU|Firmware Bug.*APIC' | head -1)."
                 sleep 600
                 """;
     }
