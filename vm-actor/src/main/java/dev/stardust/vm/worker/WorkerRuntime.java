@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.chunk.offline.LocalStore;
 import dev.stardust.hypervisor.libc.DeadManTimer;
 import dev.stardust.hypervisor.libc.HostSystem;
@@ -74,7 +75,8 @@ public final class WorkerRuntime {
                     disks,
                     System.getProperty(CONFINED) != null,
                     HostSystem.IS_LINUX ? WorkerRuntime::confineWith : child -> OrphanedQemus.note(workerDir, child));
-            run(workerDir, extensions, (spec, listener, events) -> (spec.qemu() == null ? kvm : qemu)
+            Map<Hypervisor, MachineFactory> factories = Map.of(Hypervisor.KVM, kvm, Hypervisor.QEMU, qemu);
+run(workerDir, extensions, (spec, listener, events) -> factories.get(spec.hypervisor())
                     .create(spec, listener, events));
         }
     }
