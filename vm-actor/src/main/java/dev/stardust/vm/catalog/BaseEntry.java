@@ -74,7 +74,7 @@ public record BaseEntry(
                 saved.state(),
                 saved.memoryMib(),
                 saved.cpus(),
-                saved.disksOfCopy(),
+                SpecRestore.disksOfCopy(saved),
                 saved.hypervisor(),
                 saved.linux(),
                 saved.workload(),

@@ -248,7 +248,7 @@ public record ResolvedSpec(
         }
 
         /** Returns this disk starting from a cached boot's copy of it. */
-        private Disk startingAs(String other) {
+        Disk startingAs(String other) {
             return other.equals(manifest) ? this : new Disk(other, readOnly, limit, image, manifest, imageUnknown);
         }
     }
@@ -365,41 +365,12 @@ public record ResolvedSpec(
     }
 
     /**
-     * Returns the spec of a VM that is restored from this snapshot.
-     *
-     * @param snapshot the snapshot's name
-     * @param self true to restore the same VM, false to create a clone
-     */
-    ResolvedSpec restoredAs(String snapshot, String newName, List<Nic> newNetworks, boolean self) {
-        List<Disk> begun = self ? disks : disksOfCopy();
-        ResolvedSpec next = SavedState.of(this)
-                .map(saved -> new Restore(saved, self ? Origin.SAME_VM : Origin.OTHER_VM, snapshot))
-                .map(source -> restoring(newName, begun, newNetworks, source))
-                .orElseGet(() -> coldBooting(newName, begun, newNetworks));
-        return self
-                ? next
-                : next.withVolumes(extras.volumes().stream()
-                        .map(volume -> volume.of(newName))
-                        .toList());
-    }
-
-    /** Returns the disks for a copy of this saved VM. The origin of a copy is the saved content, not the image. */
-    List<Disk> disksOfCopy() {
-        return disks.stream().map(disk -> disk.now(disk.manifest())).toList();
-    }
-
-    /**
      * Returns a copy that resumes from a cached boot.
      *
      * @param booted the spec that was saved with the cached boot
      */
     public ResolvedSpec booted(String key, ResolvedSpec booted) {
-        List<Disk> begun = new ArrayList<>();
-        for (Disk disk : disks) {
-            begun.add(disk.startingAs(booted.disks().get(begun.size()).manifest()));
-        }
-        Restore source = new Restore(new SavedState(booted.memory(), booted.state()), Origin.CACHED_BOOT, key);
-        return restoring(name, begun, networks, source).on(booted.hypervisor());
+return SpecRestore.fromCachedBoot(this, key, booted);
     }
 
     /** Returns the part of this snapshot that a cached boot shares between VMs: disks, memory and device state. */
@@ -431,14 +402,7 @@ public record ResolvedSpec(
 
     /** Returns a copy that keeps the cached-boot disks of {@code made} wherever both specs request the same content. */
     public ResolvedSpec onDisksOf(ResolvedSpec made) {
-        List<Disk> kept = new ArrayList<>(disks);
-        for (int i = 0; i < Math.min(disks.size(), made.disks().size()); i++) {
-            Disk has = made.disks().get(i);
-            if (has.wanted() != null && has.wanted().equals(disks.get(i).manifest())) {
-                kept.set(i, disks.get(i).startingAs(has.manifest()));
-            }
-        }
-        return starting(name, kept, networks, base, memory, state, itself);
+return withSystem(SpecRestore.cachedBootDisks(this, made), linux, workload);
     }
 
     /**
@@ -449,17 +413,11 @@ public record ResolvedSpec(
         return StartSource.of(this).isColdBoot() ? this : coldBooting(name, disks, networks);
     }
 
-    private ResolvedSpec coldBooting(String newName, List<Disk> newDisks, List<Nic> newNetworks) {
+    ResolvedSpec coldBooting(String newName, List<Disk> newDisks, List<Nic> newNetworks) {
         return starting(newName, newDisks, newNetworks, null, null, null, null).withHardware(null);
     }
 
-    private ResolvedSpec restoring(String vm, List<Disk> newDisks, List<Nic> nics, Restore from) {
-        SavedState saved = from.saved();
-        String newBase = from.storedBase();
-        return starting(vm, newDisks, nics, newBase, saved.memory(), saved.deviceState(), from.storedItself());
-    }
-
-    private ResolvedSpec starting(
+    ResolvedSpec starting(
             String newName,
             List<Disk> newDisks,
             List<Nic> newNetworks,
@@ -629,21 +587,6 @@ public record ResolvedSpec(
     /** Whether both specs describe the same VM, and not just two VMs of one name. */
     public boolean isSameVm(ResolvedSpec other) {
         return name.equals(other.name) && Objects.equals(id, other.id);
-    }
-
-    /**
-     * Returns this saved state for {@code vm} to resume. The state of another VM resumes as a copy, with the addresses
-     * of {@code vm}.
-     */
-    ResolvedSpec restoredInto(ResolvedSpec vm) {
-        if (isSameVm(vm)) {
-            return this;
-        }
-        List<Nic> unaddressed = networks.stream()
-                .map(nic -> new Nic(nic.bridge(), null, nic.mtu(), nic.limitMbits(), nic.ports(), null))
-                .toList();
-        return SpecChange.keepingAddresses(vm, starting(name, disks, unaddressed, base, memory, state, null))
-                .withId(vm.id);
     }
 
     /** Returns a copy with another name. */
