@@ -56,7 +56,7 @@ final class ReconfigureHandler {
         this.self = self;
     }
 
-    /** Returns whether the request concerns a VM that is changing, and was postponed or refused. A forced stop and a removal pass. */
+    /** Returns whether the request concerns a VM that is changing, and was postponed or refused. A stop passes, and makes the change fail. */
     boolean intercepts(HostActor.Command request) {
         if (request instanceof HostActor.SaveBase m) {
             return defers(m.vm(), m);
@@ -71,10 +71,8 @@ final class ReconfigureHandler {
             return refuses(m.vm(), m.replyTo()::tell);
         }
         if (request instanceof HostActor.Act m) {
-            return m.verb() != HostActor.Verb.STOP
-                    && m.verb() != HostActor.Verb.REMOVE
-                    && refuses(m.vm(), m.replyTo()::tell);
-        }
+            return m.verb() == HostActor.Verb.START && defers(m.vm(), m); }
+if (request instanceof HostActor.StartVm m) { return defers(m.vm(), m); }
         return request instanceof HostActor.Step m
                 && m.event() instanceof VmEvent.OutgoingBegun
                 && refuses(m.vm(), m.reply());

@@ -298,7 +298,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
     }
 
     private Behavior<VmCommand> onReconfigured(VmCommand.Reconfigured m) {
-        if (m.running() ? state != VmState.RUNNING : !state.rests()) {
+        if (!record.spec().isSameVm(m.spec()) || (m.running() ? state != VmState.RUNNING : !state.rests())) {
             m.reply().accept(VmReply.failed(record.name(), ErrorCode.CONFLICT, "the VM is " + state.label()));
             return this;
         }

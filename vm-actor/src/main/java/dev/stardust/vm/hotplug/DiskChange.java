@@ -42,9 +42,10 @@ record DiskChange(LiveVm vm) {
 
     private void deleteLast() throws IOException {
         int last = vm.spec().disks().size() - 1;
-        vm.apply(LiveVm.shaped(
+        // The files go first: if the node is killed, the disk is still listed and the deletion is repeated.
+HostDisks.delete(vm.directory(), last);
+vm.apply(LiveVm.shaped(
                 withDisks(vm.spec().disks().subList(0, last)), vm.shape().withAttached(Shape.disk(last), true)));
-        HostDisks.delete(vm.directory(), last);
     }
 
     void addMissing(ResolvedSpec wanted) {

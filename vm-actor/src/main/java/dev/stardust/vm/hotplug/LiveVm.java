@@ -188,8 +188,8 @@ public final class LiveVm {
     /** Removes a device once the guest has released it, and otherwise sets it up again. */
     void detach(ResolvedSpec next, Runnable release, Runnable setUp) throws IOException {
         release.run();
-        if (!apply(next)) {
-            setUp.run();
+        boolean released; try { released = apply(next); } finally { if (!spec.equals(next)) { setUp.run(); } }
+if (!released) {
             throw new IOException("the guest did not release the device within " + timeout.toSeconds()
                     + " s. Try again with a longer --timeout, or stop the VM first");
         }

@@ -105,10 +105,10 @@ record MemoryChange(LiveVm vm) {
     }
 
     private void withhold(int mib) throws IOException {
-        attachBalloon();
+        int beforeMib = vm.hardware().bootMemoryMib() - nodes().get(0); attachBalloon();
         setBalloon(mib);
         // A guest may ignore the target, but cannot lower its reservation by exceeding it.
-        int reached = Math.max(0, Math.min(mib, await(HotplugOps.Status::balloonMib, mib)));
+        int reached = Math.max(0, Math.min(Math.max(mib, beforeMib), await(HotplugOps.Status::balloonMib, mib)));
         if (reached != mib) {
             setBalloon(reached);
         }
