@@ -489,8 +489,6 @@ class PortableSnapshotTest {
         cli.run("balloon", "step", "64MiB").ok();
         String third = pair.shell("step", write);
         cli.run("snapshot", "create", "step").ok();
-        System.out.println(
-                "COPIED " + copiedBytes("step-1") + " " + copiedBytes("step-2") + " " + copiedBytes("step-3"));
         pair.shell("step", write);
         cli.run("snapshot", "create", "step", "--name", "deleted").ok();
         cli.run("snapshot", "rm", "deleted").ok();
