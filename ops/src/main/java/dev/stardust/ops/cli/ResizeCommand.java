@@ -1,5 +1,9 @@
 package dev.stardust.ops.cli;
 
+import java.util.regex.Matcher;
+import java.util.Objects;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Resizes;
 import dev.stardust.ops.resource.Resizes.Resized;
@@ -13,6 +17,8 @@ import picocli.CommandLine.Spec;
 
 /** Base class for the commands that change a VM's size or devices. */
 abstract class ResizeCommand extends ResultCommand<Resized> {
+    private static final Pattern ADVICE = Pattern.compile(Pattern.quote(Resizes.RESTART_ADVICE) + "(?: \\(add([\\w -]+)\\))?$");
+
     @Parameters(index = "0", paramLabel = "VM", description = "Name of the VM.")
     String vm;
 
@@ -30,16 +36,22 @@ abstract class ResizeCommand extends ResultCommand<Resized> {
         try {
             return RunErrors.withOptionNames(() -> Jobs.result(client, operation, request, "", vm));
         } catch (CliException e) {
-            if (!e.getMessage().endsWith(Resizes.RESTART_ADVICE)) {
-                throw e;
-            }
-            String typed = command.root().commandLine().getParseResult().originalArgs().stream()
-                    .map(ResizeCommand::quoted)
-                    .collect(Collectors.joining(" "));
-            throw new CliException(
-                    e.exitCode(),
-                    e.getMessage() + ":\n  stardust stop " + vm + " && stardust " + typed + " && stardust start " + vm);
+            String message = withCommands(e.getMessage());
+            throw message.equals(e.getMessage()) ? e : new CliException(e.exitCode(), message);
         }
+    }
+
+    /** Appends the commands to paste to an error that asks for a restart. */
+    final String withCommands(String error) {
+        Matcher advice = ADVICE.matcher(error);
+        if (!advice.find()) {
+            return error;
+        }
+        String typed = command.root().commandLine().getParseResult().originalArgs().stream().map(ResizeCommand::quoted).collect(Collectors.joining(" "));
+        String target = vm + Stream.of("--node", "--token-file")
+                .flatMap(option -> command.findOption(option).originalStringValues().stream().map(value -> " " + option + " " + quoted(value)))
+                .collect(Collectors.joining());
+        return error + ":\n  stardust stop " + target + " && stardust " + typed + Objects.toString(advice.group(1), "") + " && stardust start " + target;
     }
 
     private static String quoted(String argument) {

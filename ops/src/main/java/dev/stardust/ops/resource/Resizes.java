@@ -29,7 +29,7 @@ public final class Resizes {
             Attachment[].class,
             "List a VM's disks, network interfaces, volumes and host directories.");
 
-    /** The end of the error for a change that needs a restart. */
+    /** The end of the error for a change that needs a restart. It may be followed by {@code (add OPTIONS)}. */
     public static final String RESTART_ADVICE = ResizeEntry.RESTART_ADVICE;
 
     private Resizes() {}

@@ -41,4 +41,9 @@ record Failover(long term, EventLog events, ActorRef<Scheduler.Decided> replyTo)
                 picture.idOf(step.vm()),
                 "reassigned to " + picture.hostName(step.to()) + ": " + step.words());
     }
+
+    static boolean isFailingOver(Picture picture, String vm) {
+        return FailoverPlan.of(picture, Instant.now()).stream()
+                .anyMatch(step -> step.vm().equals(vm) && !step.to().isEmpty());
+    }
 }

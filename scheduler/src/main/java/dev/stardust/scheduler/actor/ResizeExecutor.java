@@ -209,7 +209,7 @@ final class ResizeExecutor {
         List<Op> then = new ArrayList<>(List.of(Kind.RESIZES.delete(vm)));
         if (isKnown(result)) {
             then.addAll(DeploymentPlan.Step.writing(
-                    before, result.reply().ok() ? resize.wanted().at(before.at()) : before.resized(result.actual())));
+                    before, (result.reply().ok() ? resize.wanted() : before.resized(result.actual())).succeeding(before)));
         }
         for (String volume : unusedVolumes) {
             if (picture.usersOf(volume).equals(List.of(vm))) {

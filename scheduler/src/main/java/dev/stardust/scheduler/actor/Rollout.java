@@ -214,7 +214,7 @@ final class Rollout {
         // A host discards the disks of a VM whose spec names another image.
         return !step.change().freshDisk() && SpecChange.hasOtherImages(there.spec(), planned.spec())
                 ? made.restoredAs(SpecChange.reconfigured(there.spec(), made.spec()))
-                : step.change().live() ? planned.at(there.at()) : planned;
+                : step.change().live() ? planned.succeeding(there) : planned;
     }
 
     /** Records that the VM's host has accepted the new entry. */
@@ -244,8 +244,16 @@ final class Rollout {
                 now,
                 step,
                 step.in(now)
-                        .map(there -> Step.writing(there, there.resized(actual).confirmed()))
+                        .map(there -> Step.writing(there, partlyResized(there, actual)))
                         .orElse(List.of()));
+    }
+
+    /** A disk that is smaller than in the file stays pending, because a drifted disk size counts as up to date. */
+    private static VmEntry partlyResized(VmEntry wanted, ResolvedSpec actual) {
+        VmEntry reached = wanted.resized(actual).confirmed();
+        return SpecChange.resourceDifferences(reached.spec(), wanted.spec()).contains(SpecChange.DISK_SIZE)
+                ? reached.notResized(reached.spec().disks())
+                : reached;
     }
 
     /** Records that a changed VM is healthy, so that the next leader does not wait for it again. */

@@ -8,7 +8,6 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.scheduler.actor.DeploymentPlan.Step;
 import dev.stardust.scheduler.actor.DeploymentSteps.HostRequest;
-import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.Reconfigure;
@@ -22,9 +21,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResizeEntry;
 import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.spec.VolumeMount;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -539,7 +536,7 @@ final class RolloutExecutor {
             if (state == HostState.ALIVE) {
                 return then.apply(picture);
             }
-            if (isFailingOver(picture, step.vm())) {
+            if (Failover.isFailingOver(picture, step.vm())) {
                 return Hosts.later(WATCH_EVERY, () -> withPlacement(step, then));
             }
             return CompletableFuture.completedFuture(VmReply.failed(
@@ -554,11 +551,6 @@ final class RolloutExecutor {
     /** Whether the VM cannot take requests now, because its node is stopped or it is migrating. */
     private static boolean isAway(Picture picture, String vm, HostState state) {
         return state == HostState.STOPPED || picture.goingTo(vm).isPresent();
-    }
-
-    private static boolean isFailingOver(Picture picture, String vm) {
-        return FailoverPlan.of(picture, Instant.now()).stream()
-                .anyMatch(step -> step.vm().equals(vm) && !step.to().isEmpty());
     }
 
     /**
@@ -581,25 +573,12 @@ final class RolloutExecutor {
                                                 picture -> rollout.renumber(picture, step)))));
     }
 
-    /** Removes the volumes that new VMs copied from a snapshot. Their names would conflict with the next attempt. */
-    private CompletionStage<?> dropCopiedVolumes() {
-        CompletionStage<?> all = CompletableFuture.completedStage(null);
-        for (Step step : rollout.steps()) {
-            for (VolumeMount volume : step.entry().spec().extras().volumes()) {
-                if (step.before() == null && volume.content() != null && !volume.readOnly()) {
-                    all = all.thenCompose(before -> VolumeRemoval.remove(catalog, hosts, volume.name()));
-                }
-            }
-        }
-        return all;
-    }
-
     private void undone(Throwable failure) {
         if (failure != null && rollout.isStored()) {
             abandon(failure);
             return;
         }
-        CompletionStage<?> dropped = failure == null ? dropCopiedVolumes() : CompletableFuture.failedStage(failure);
+        CompletionStage<?> dropped = failure == null ? VolumeRemoval.removeCopies(catalog, hosts, rollout.steps()) : CompletableFuture.failedStage(failure);
         dropped.whenComplete((done, left) -> endUndone(left));
     }
 

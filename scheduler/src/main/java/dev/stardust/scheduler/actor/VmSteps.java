@@ -289,7 +289,7 @@ final class VmSteps {
                         ErrorCode.CONFLICT,
                         "cannot restore VM " + wanted.spec().name() + ": that would overwrite volume " + volume.name()
                                 + ", which the VM does not currently write to. Start a copy with 'stardust clone SNAPSHOT'"
-                                + " instead");
+                                + " instead, or attach the volume first with 'stardust device add " + wanted.spec().name() + " --volume " + volume.name() + ":" + volume.path() + "'");
             }
         }
     }
@@ -353,6 +353,11 @@ final class VmSteps {
         return new Step(none, entry, before, place);
     }
 
+    /** Whether a VM has nothing to boot in place of the saved memory that it was created from. */
+    static boolean onlyResumes(VmEntry vm) {
+        return vm.asMade().spec().base() != null && vm.spec().linux() == null && vm.spec().boot().kernel() == null;
+    }
+
     private Step changed(
             VmEntry before,
             VmEntry entry,
@@ -361,8 +366,7 @@ final class VmSteps {
             boolean freshDisk,
             boolean older) {
         String name = entry.spec().name();
-        boolean boots = before.spec().linux() != null || before.spec().boot().kernel() != null;
-        if (before.asMade().spec().base() != null && !boots && !freshDisk) {
+        if (onlyResumes(before) && !freshDisk) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
                     "cannot change " + String.join(", ", differences) + " of VM " + name
@@ -398,7 +402,7 @@ final class VmSteps {
                         older,
                         live,
                         drift.isEmpty() ? null : drift),
-                live ? entry.at(before.at()) : entry,
+                live ? entry.succeeding(before) : entry,
                 before,
                 place);
     }

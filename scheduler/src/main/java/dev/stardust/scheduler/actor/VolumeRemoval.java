@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.actor;
 
+import java.util.concurrent.CompletableFuture;
+import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -81,5 +83,18 @@ public final class VolumeRemoval {
                             + picture.stateOf(volume.host()).words() + ". Try again when the host is back");
         }
         return volume;
+    }
+
+    /** Removes the volumes that new VMs copied from a snapshot. Their names would conflict with the next attempt. */
+    static CompletionStage<?> removeCopies(Catalog catalog, HostDesk hosts, List<DeploymentPlan.Step> steps) {
+        CompletionStage<?> all = CompletableFuture.completedStage(null);
+        for (DeploymentPlan.Step step : steps) {
+            for (VolumeMount volume : step.entry().spec().extras().volumes()) {
+                if (step.before() == null && volume.content() != null && !volume.readOnly()) {
+                    all = all.thenCompose(before -> remove(catalog, hosts, volume.name()));
+                }
+            }
+        }
+        return all;
     }
 }

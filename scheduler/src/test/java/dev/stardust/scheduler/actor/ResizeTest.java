@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.vm.catalog.SizeEdits;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -281,7 +282,7 @@ final class ResizeTest {
 
         resize(vm().spec().sized(3, 256));
         assertNull(vm().spec().memory());
-        assertEquals(vm(), vm().updated(), "the next boot keeps the new size");
+        assertEquals(vm().spec().sized(3, 512), vm().updated().spec(), "the next boot keeps both updates");
         assertEquals("saved", vm().spec().disks().get(0).manifest());
         assertEquals("root", vm().first().disks().get(0).manifest());
     }
@@ -332,5 +333,51 @@ final class ResizeTest {
                         stored.timeoutS(),
                         stored.wanted().heldMib(),
                         stored.wanted().drift()));
+    }
+
+    @Test
+    void addingALocalVolumeOrDeletingADiskOutdatesTheSnapshots() {
+        snapshot();
+        resize(DeviceEdits.addDisk(vm().spec(), BLANK));
+        assertEquals("old", vm().at());
+        resize(DeviceEdits.remove(vm().spec(), "disk-1", true));
+        assertNull(vm().at());
+        snapshot();
+        deploy(FAILS_OVER + ", volumes: [{name: data, path: /data}]");
+        assertNull(vm().at());
+    }
+
+    @Test
+    void resizingARestoredVmLeavesTheOtherFieldsOfItsRevision() {
+        SnapshotEntry old = snapshot();
+        deploy(FAILS_OVER + ", memory: 512MiB, volumes: [{name: data, path: /data}]");
+        ResolvedSpec revision = vm().spec();
+        write(Kind.VMS.put("web", vm().back(old.back("old"), "old")));
+        resize(vm().spec().sized(2, 256));
+        assertEquals(revision.sized(2, 512), vm().first());
+        assertEquals(List.of("cpus"), vm().drift());
+    }
+
+    @Test
+    void aDiskThatDidNotGrowLeavesTheVmOutOfDate() {
+        ResolvedSpec small = vm().spec();
+        DeploymentPlan plan = beginDeploy(FAILS_OVER, new DiskResize("root", 1, "root", 2, "larger"));
+        commit(plan.rollout("d").keepResources(picture(), plan.steps().get(0), small));
+        assertEquals(List.of("diskSize"), vm().outdated());
+        assertEquals(small.disks(), vm().spec().disks());
+    }
+
+    @Test
+    void anOlderHostTakesNoVmWithHotplugLimits() {
+        HostEntry old = new HostEntry("old", null, 1024, 2, null, true, 2, true, HostEntry.PERSISTENT_MEMORY_LEVEL);
+        assertTrue(old.unfitFor(vm().spec()).isEmpty());
+        assertTrue(old.unfitFor(SizeEdits.withLimits(vm().spec(), 4, 0)).isPresent());
+    }
+
+    @Test
+    void aCloneWithNothingToBootIsNotResized() {
+        ResolvedSpec clone = snapshot().another("old", "web");
+        write(Kind.VMS.put("web", vm().with(clone.withSystem(clone.disks(), null, null))));
+        assertRefused("saved memory of a base", () -> reserve(vm().spec().sized(2, 256)));
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.vm.catalog;
 
+import dev.stardust.vm.spec.Shape;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.cluster.security.TlsStage;
@@ -164,6 +165,14 @@ public record HostEntry(
             }
             if (system != null) {
                 return Optional.of("runs " + system + ", but persistent memory requires a Linux host");
+            }
+        }
+        if ((spec.extras().hardware() != null && spec.memory() != null) || !spec.extras().shape().equals(Shape.DEFAULT)) {
+            if (level < HOTPLUG_LEVEL) {
+                return Optional.of("runs an older Stardust without hotplug");
+            }
+            if (system != null) {
+                return Optional.of("runs " + system + ", but the VM's hotplug settings require a Linux host");
             }
         }
         String cpu = spec.cpus().template().label();

@@ -10,6 +10,6 @@ package dev.stardust.vm.catalog;
 public record ResizeEntry(String id, VmEntry wanted, int timeoutS) {
     public static final int DEFAULT_TIMEOUT_S = 30;
 
-    /** The end of the error for a change that needs a restart. */
+    /** The end of the error for a change that needs a restart. It may be followed by {@code (add OPTIONS)}. */
     public static final String RESTART_ADVICE = "Stop the VM, repeat the change, and start the VM again";
 }

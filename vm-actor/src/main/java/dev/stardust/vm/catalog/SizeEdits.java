@@ -107,15 +107,21 @@ public final class SizeEdits {
                     vm,
                     "each of its sockets holds at most " + VmLimits.MAX_CPUS / had.sockets() + " vCPUs. Request fewer");
         }
+        List<String> exceeded = new ArrayList<>();
+        String options = "";
         if (maxCpus != 0 && neededCpus > maxCpus) {
-            throw overLimit(
-                    vm,
-                    "maxCpus of " + maxCpus
-                            + (had.sockets() == 1 ? "" : " (" + maxCpus / had.sockets() + " per socket)"),
-                    "--max-cpus " + neededCpus);
+            if (newMaxCpus != 0) {
+                throw invalid(vm, "its largest socket needs a maxCpus of at least " + neededCpus);
+            }
+            exceeded.add("maxCpus of " + maxCpus + (had.sockets() == 1 ? "" : " (" + maxCpus / had.sockets() + " per socket)"));
+            options += " --max-cpus " + neededCpus;
         }
         if (maxMib != 0 && vm.memoryMib() > maxMib) {
-            throw overLimit(vm, "maxMemory of " + maxMib + " MiB", "--max-memory " + vm.memoryMib() + "MiB");
+            exceeded.add("maxMemory of " + maxMib + " MiB");
+            options += " --max-memory " + vm.memoryMib() + "MiB";
+        }
+        if (!exceeded.isEmpty()) {
+            throw new ClusterException(ErrorCode.CONFLICT, "cannot update VM " + vm.name() + ": it would exceed its " + String.join(" and ", exceeded) + ". " + ResizeEntry.RESTART_ADVICE + " (add" + options + ")");
         }
         return shaped(
                 vm, new Shape(maxCpus, maxMib, had.sockets(), had.socketCpus(), had.nodeMemoryMib(), had.detached()));
@@ -123,15 +129,6 @@ public final class SizeEdits {
 
     static ResolvedSpec shaped(ResolvedSpec vm, Shape shape) {
         return vm.withExtras(vm.extras().withShape(shape));
-    }
-
-    private static ClusterException overLimit(ResolvedSpec vm, String limit, String option) {
-        String name = vm.name();
-        return new ClusterException(
-                ErrorCode.CONFLICT,
-                "cannot update VM " + name + ": it would exceed its " + limit
-                        + ". A higher limit needs a restart:\n  stardust stop " + name + " && stardust update " + name
-                        + " " + option + " && stardust start " + name);
     }
 
     private static ClusterException invalid(ResolvedSpec vm, String why) {

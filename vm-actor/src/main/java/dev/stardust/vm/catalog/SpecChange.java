@@ -1,5 +1,9 @@
 package dev.stardust.vm.catalog;
 
+import java.util.Collections;
+import java.util.function.Function;
+import dev.stardust.vm.spec.Shape;
+import dev.stardust.vm.spec.VmLimits;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.PersistentMemory;
@@ -195,6 +199,38 @@ public final class SpecChange {
             fields.add(DISK_SIZE);
         }
         return List.copyOf(fields);
+    }
+
+    /**
+     * Whether a failover must not use the snapshots from before this change. They may hold stale data of an added local
+     * volume, or the data of a deleted disk.
+     */
+    public static boolean outdatesSnapshots(ResolvedSpec before, ResolvedSpec after) {
+        List<String> had = before.extras().volumes().stream().map(VolumeMount::name).toList();
+        return after.disks().size() < before.disks().size()
+                || after.extras().volumes().stream().anyMatch(volume -> volume.replicated() == null && !had.contains(volume.name()));
+    }
+
+    /** Returns {@code vm} with those resources of {@code other} that {@code fields} name. */
+    static ResolvedSpec withFieldsOf(ResolvedSpec vm, ResolvedSpec other, List<String> fields) {
+        ResolvedSpec all = withResourcesOf(vm, other);
+        Function<String, ResolvedSpec> source = field -> fields.contains(field) ? all : vm;
+        // A size is valid only together with its limits and sockets.
+        boolean wholeSize = !Collections.disjoint(fields, List.of("cpus", "memory", "maxCpus", "maxMemory"))
+                && !Collections.disjoint(vm.extras().shape().differences(all.extras().shape()), List.of("sockets", "maxCpus", "maxMemory"));
+        ResolvedSpec cpus = wholeSize ? all : source.apply("cpus");
+        ResolvedSpec memory = wholeSize ? all : source.apply("memory");
+        Shape shape = cpus.extras().shape().withNodeMemory(memory.extras().shape().nodeMemoryMib());
+        for (int i = 0; i < Math.max(VmLimits.MAX_DISKS, VmLimits.MAX_NETWORKS); i++) {
+            String disk = Shape.disk(i);
+            String nic = Shape.network(i);
+            shape = shape.withAttached(disk, source.apply("disks").extras().shape().isAttached(disk))
+                    .withAttached(nic, source.apply("networks").extras().shape().isAttached(nic));
+        }
+        ResolvedSpec mixed = SizeEdits.shaped(source.apply("volumes"), shape)
+                .sized(cpus.cpus().count(), memory.memoryMib())
+                .withNetworks(source.apply("networks").networks());
+        return withResourcesOf(vm, mixed, source.apply("disks").disks());
     }
 
     /** Whether a writable disk would become read-only, which would hide the VM's writes. */

@@ -328,6 +328,11 @@ public record VmEntry(
                 spec, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, revision, fields);
     }
 
+    /** Returns this entry after a live change of {@code before}, with its snapshots if a failover can still use them. */
+    public VmEntry succeeding(VmEntry before) {
+        return at(SpecChange.outdatesSnapshots(before.spec, spec) ? null : before.at);
+    }
+
     /** Whether {@link #drift} lists that field. */
     public boolean hasDrifted(String field) {
         return drift != null && drift.contains(field);
@@ -343,7 +348,7 @@ public record VmEntry(
         }
         VmEntry changed = with(next);
         if (first != null) {
-            ResolvedSpec made = SpecChange.withResourcesOf(first, next);
+            ResolvedSpec made = SpecChange.withFieldsOf(first, next, fields);
             fields.addAll(SpecChange.resourceDifferences(first, made));
             changed = with(made).restoredAs(next);
         }
