@@ -171,8 +171,8 @@ public final class LiveVm {
     /** Adds a device, and removes it again if the guest cannot set it up. */
     void attach(ResolvedSpec next, Runnable setUp, Runnable release) throws IOException {
         ResolvedSpec before = spec;
-        confine(next);
-        apply(next);
+        confine(next); try { apply(next); } finally { confine(spec); // After a failure, the worker must lose its new access.
+}
         try {
             setUp.run();
         } catch (RuntimeException e) {

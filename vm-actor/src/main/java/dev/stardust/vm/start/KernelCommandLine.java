@@ -1,5 +1,6 @@
 package dev.stardust.vm.start;
 
+import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.vm.spec.FastBoot;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -16,7 +17,10 @@ public final class KernelCommandLine {
     private static final String ADDRESS = "stardust.ip=";
     private static final String HOST = "stardust.host=";
 
-    private KernelCommandLine() {}
+    /** With more possible CPUs, Linux addresses interrupts physically. */
+private static final int MAX_LOGICAL_APICS = 8;
+
+private KernelCommandLine() {}
 
     /**
      * Returns the kernel command line of a VM.
@@ -63,6 +67,10 @@ public final class KernelCommandLine {
             add(words, "swiotlb=", "noforce");
 // Linux would otherwise patch its own code when it gets a second vCPU, which stalls the guest.
 add(words, "noreplace-smp", "");
+MachineLayout layout = spec.extras().hardware().layout();
+if (layout.sockets() > 1 && layout.maxCpus() <= MAX_LOGICAL_APICS) {
+// QEMU's emulated APIC loses logically addressed interrupts for vCPUs that follow an absent one.
+add(words, "possible_cpus=", Integer.toString(MAX_LOGICAL_APICS + 1)); }
         }
         // Not part of the switch's stored arguments: changing those would restart VMs and void Secure Boot approvals.
         if (FastBoot.SKIP_NONESSENTIAL.isOn(spec.boot()) && !spec.hasSecureBoot()) {
