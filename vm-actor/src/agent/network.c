@@ -52,6 +52,17 @@ static long attribute(const char *interface, const char *name) {
     return atol(sysfs_read("/sys/class/net/%s/%s", interface, name));
 }
 
+/* Orders interfaces as the host does. A replaced interface takes the position and the name of its predecessor, but a new index. */
+static long rank(long interface) {
+    char name[IF_NAMESIZE];
+    unsigned char number;
+    if (interface == 0) {
+        return -1;
+    }
+    bool named = if_indextoname((unsigned int)interface, name) != NULL && sscanf(name, "eth%hhu", &number) == 1;
+    return named ? number : UINT8_MAX + interface;
+}
+
 /* Returns the index of the next Ethernet interface after `before`, or 0 if there is none. */
 static int interface_after(long before) {
     DIR *all = opendir("/sys/class/net");
@@ -59,7 +70,8 @@ static int interface_after(long before) {
     struct dirent *entry;
     while (all != NULL && (entry = readdir(all)) != NULL) {
         long number = entry->d_name[0] == '.' ? -1 : attribute(entry->d_name, "ifindex");
-        if (number > before && attribute(entry->d_name, "type") == ARPHRD_ETHER && (least == 0 || number < least)) {
+        if (number > 0 && rank(number) > rank(before) && attribute(entry->d_name, "type") == ARPHRD_ETHER
+            && (least == 0 || rank(number) < rank(least))) {
             least = number;
         }
     }

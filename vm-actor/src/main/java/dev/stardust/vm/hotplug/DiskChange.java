@@ -89,7 +89,8 @@ vm.apply(LiveVm.shaped(
     private void grow(int index, ResolvedSpec.Disk larger) throws IOException {
         String name = Shape.disk(index);
         long bytes = vm.host.growth().grow(vm.spec(), index, larger.manifest(), vm.machine());
-        vm.report("grew " + name + " to " + (bytes >> 20) + " MiB");
+        vm.record(vm.host.growth().recover(vm.spec())); // The VM may stop before its file system has grown.
+vm.report("grew " + name + " to " + (bytes >> 20) + " MiB");
         try {
             if (vm.shape().isAttached(name)) {
                 LiveVm.request(vm.machine(), HotplugOps.DISK_GREW, Map.of("serial", name), vm.timeout);
