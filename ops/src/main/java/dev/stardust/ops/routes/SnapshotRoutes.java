@@ -110,7 +110,7 @@ final class SnapshotRoutes {
                 entry.spec().id(),
                 notes(picture, name, entry),
                 entry.copiedBytes(),
-                regions != null && regions.exists() ? true : null);
+                (regions != null && regions.exists()) ? true : null);
     }
 
     private static List<String> notes(Picture picture, String name, SnapshotEntry entry) {

@@ -90,7 +90,7 @@ record MemoryChange(LiveVm vm) {
     }
 
     private void plug(int node, int bootMib, int mib) throws IOException {
-        if (mib > vm.layout().addedMib().get(node)) {
+        if (mib > 0 && nodes().get(node) <= bootMib) {
             attach(MachineLayout.memoryDevice(node), GuestHotplug.Driver.MEMORY);
         }
         vm.apply(vm.with(vm.layout().withAddedMib(node, mib)));

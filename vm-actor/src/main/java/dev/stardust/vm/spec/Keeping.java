@@ -61,7 +61,7 @@ public record Keeping(
             throw new IllegalArgumentException(
                     "the CPU state can be saved only together with the memory and the devices: include both, or omit includeCpuState");
         }
-        Boolean withReports = withDevices && !resumable ? true : null;
+        Boolean withReports = (withDevices && !resumable) ? true : null;
         return new Keeping(quiesce, !resumable, level, devices, withReports, withoutDisks, parent);
     }
 }

@@ -93,7 +93,7 @@ class IncrementalExportTest {
     }
 
     private void write(int page) {
-        expected[page * PAGE] += 1;
+        expected[page * PAGE]++;
         memory.putU8((long) page * PAGE, expected[page * PAGE]);
     }
 
