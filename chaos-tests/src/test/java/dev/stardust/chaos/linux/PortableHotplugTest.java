@@ -51,7 +51,7 @@ class PortableHotplugTest {
 
     private Cli.Answer type(String line, String... more) throws IOException, InterruptedException {
         return pair.cli()
-                .runLong(Stream.concat(Stream.of(line.split(" ")), Stream.of(more))
+                .run(Stream.concat(Stream.of(line.split(" ")), Stream.of(more))
                         .toArray(String[]::new));
     }
 
