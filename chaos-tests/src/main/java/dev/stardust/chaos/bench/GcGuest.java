@@ -79,8 +79,19 @@ public final class GcGuest {
     }
 
     private static Path base(Path root) throws IOException {
-        for (String directory :
-                List.of("bin", "dev", "etc/stardust", "lib", "lib64", "proc", "run", "sys", "tmp", "usr/bin", "usr/lib", "usr/share")) {
+        for (String directory : List.of(
+                "bin",
+                "dev",
+                "etc/stardust",
+                "lib",
+                "lib64",
+                "proc",
+                "run",
+                "sys",
+                "tmp",
+                "usr/bin",
+                "usr/lib",
+                "usr/share")) {
             Files.createDirectories(root.resolve(directory));
         }
         Files.setAttribute(root.resolve("tmp"), "unix:mode", 01777);

@@ -1,17 +1,17 @@
 package dev.stardust.chaos.bench;
 
+import dev.stardust.chaos.report.Report;
+import dev.stardust.chaos.report.ReportTable;
+import dev.stardust.ops.demo.ProcessTable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.nio.file.Files;
-import java.io.IOException;
 import java.util.List;
-import java.util.concurrent.locks.LockSupport;
-import java.nio.file.Path;
-import java.util.regex.Pattern;
-import dev.stardust.ops.demo.ProcessTable;
-import dev.stardust.chaos.report.ReportTable;
 import java.util.concurrent.TimeUnit;
-import dev.stardust.chaos.report.Report;
+import java.util.concurrent.locks.LockSupport;
+import java.util.regex.Pattern;
 
 /** Measures what the default headroom for hotplug costs a guest that never uses it. */
 final class HeadroomBench {
@@ -34,7 +34,8 @@ final class HeadroomBench {
         HeadroomBench standard = new HeadroomBench(today, "");
         HeadroomBench none = new HeadroomBench(today, " --max-cpus=1 --max-memory=256MiB");
         HeadroomBench old = older == null ? null : new HeadroomBench(older, "");
-        List<HeadroomBench> order = new ArrayList<>(old == null ? List.of(standard, none) : List.of(standard, none, old));
+        List<HeadroomBench> order =
+                new ArrayList<>(old == null ? List.of(standard, none) : List.of(standard, none, old));
         for (int round = 0; round <= rounds; round++) {
             for (HeadroomBench side : order) {
                 side.start("cached boot", "");
@@ -42,30 +43,49 @@ final class HeadroomBench {
             }
             Collections.rotate(order, 1);
         }
-        ReportTable table = new ReportTable("medians", "default headroom", "its spread", "no headroom", "ratio", "older version", "ratio");
+        ReportTable table = new ReportTable(
+                "medians", "default headroom", "its spread", "no headroom", "ratio", "older version", "ratio");
         Timings own = standard.values;
         for (String what : own.names()) {
-            table.row(what, own.cell(what), own.spread(what), none.values.cell(what), Timings.ratio(own.medianMs(what), none.values.medianMs(what)),
-                    old == null ? "" : old.values.cell(what), old == null ? "" : Timings.ratio(own.medianMs(what), old.values.medianMs(what)));
+            table.row(
+                    what,
+                    own.cell(what),
+                    own.spread(what),
+                    none.values.cell(what),
+                    Timings.ratio(own.medianMs(what), none.values.medianMs(what)),
+                    old == null ? "" : old.values.cell(what),
+                    old == null ? "" : Timings.ratio(own.medianMs(what), old.values.medianMs(what)));
         }
-        report.add(table).add("The emulated guest has 1 vCPU and 256 MiB. Headroom may cost at most 5%."
-                + (old == null ? " To compare with an older version, add `--from DIRECTORY`." : ""));
+        report.add(table)
+                .add("The emulated guest has 1 vCPU and 256 MiB. Headroom may cost at most 5%."
+                        + (old == null ? " To compare with an older version, add `--from DIRECTORY`." : ""));
     }
 
     private void start(String kind, String options) throws IOException {
         values.time(kind + ": `run`, then `exec`, ms", () -> {
-            cli.run(("run -d --name " + VM + " --memory=256MiB --hypervisor=qemu" + limits + options + " busybox sleep 1000000").split(" ", -1));
+            cli.run(("run -d --name " + VM + " --memory=256MiB --hypervisor=qemu" + limits + options
+                            + " busybox sleep 1000000")
+                    .split(" ", -1));
             cli.run("exec", VM, "true");
         });
         int qemu = ProcessTable.inFolder("qemu-system", cli.node().vmFolder(VM)).get(0);
         values.add(kind + ": QEMU's CPU time, ms", (double) ProcessTable.cpuMs(qemu));
         LockSupport.parkNanos(SETTLE_NS);
-        values.add(kind + ": QEMU's resident memory, KiB", kib(Files.readString(Path.of("/proc/" + qemu + "/status")), "VmRSS"));
-        values.add(kind + ": MemAvailable in the guest, KiB", kib(cli.run("exec", VM, "cat", "/proc/meminfo"), "MemAvailable"));
+        values.add(
+                kind + ": QEMU's resident memory, KiB",
+                kib(Files.readString(Path.of("/proc/" + qemu + "/status")), "VmRSS"));
+        values.add(
+                kind + ": MemAvailable in the guest, KiB",
+                kib(cli.run("exec", VM, "cat", "/proc/meminfo"), "MemAvailable"));
         cli.run("rm", "--force", VM);
     }
 
     private static double kib(String text, String field) {
-        return Double.parseDouble(Pattern.compile(field + ":\\s+(\\d+)").matcher(text).results().findFirst().orElseThrow().group(1));
+        return Double.parseDouble(Pattern.compile(field + ":\\s+(\\d+)")
+                .matcher(text)
+                .results()
+                .findFirst()
+                .orElseThrow()
+                .group(1));
     }
 }

@@ -1,29 +1,29 @@
 package dev.stardust.chaos.bench;
 
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.chaos.lab.BusyboxInitrd;
-import java.util.concurrent.CompletableFuture;
-import dev.stardust.chaos.External;
-import java.nio.file.Files;
-import java.io.IOException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import dev.stardust.chaos.External;
+import dev.stardust.chaos.Teardown;
+import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.lab.BusyboxInitrd;
 import dev.stardust.chaos.lab.LabCache;
 import dev.stardust.chaos.lab.LabLinux;
+import dev.stardust.chaos.report.Report;
+import dev.stardust.chaos.report.ReportTable;
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.resource.Resizes;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Matcher;
-import java.nio.file.Path;
 import java.util.regex.Pattern;
-import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.ops.resource.Resizes;
-import java.nio.charset.StandardCharsets;
-import dev.stardust.chaos.Teardown;
-import java.util.concurrent.TimeUnit;
-import dev.stardust.chaos.ToolException;
-import java.io.UncheckedIOException;
-import dev.stardust.chaos.report.Report;
 
 /**
  * Times hotplug under Stardust and under libvirt. Both guests have the same kernel, and run benchmarks/hotplug/probe.c.
@@ -35,7 +35,8 @@ final class HotplugBench {
     private static final int DISK_MIB = 16;
     private static final String VM = "probe";
     private static final String GAP = ": longest gap";
-    private static final String DOMAIN = """
+    private static final String DOMAIN =
+            """
             <domain type='qemu'>
               <name>peer</name>
               <maxMemory slots='1' unit='MiB'>2304</maxMemory>
@@ -60,11 +61,16 @@ final class HotplugBench {
 
     /** The changes, under the names and in the order that the probe expects. */
     private enum Step {
-        CPU("a vCPU"), FIRST_MEMORY("the first 256 MiB"), MORE_MEMORY("256 MiB more"), DISK("a disk");
+        CPU("a vCPU"),
+        FIRST_MEMORY("the first 256 MiB"),
+        MORE_MEMORY("256 MiB more"),
+        DISK("a disk");
 
         private final String label;
 
-        Step(String label) { this.label = label; }
+        Step(String label) {
+            this.label = label;
+        }
     }
 
     private interface Request {
@@ -88,7 +94,17 @@ final class HotplugBench {
         MemoryExamples.compile("benchmarks/hotplug/probe.c", probe);
         Virsh virsh = External.present("virsh") ? teardown.add(prepareLibvirt(probe)) : null;
         for (int round = 0; round <= rounds; round++) {
-            cli.run("run", "-d", "--name", VM, "--memory=256MiB", "--hypervisor=qemu", "--args=stardust.cold", "busybox", "sleep", "1000000");
+            cli.run(
+                    "run",
+                    "-d",
+                    "--name",
+                    VM,
+                    "--memory=256MiB",
+                    "--hypervisor=qemu",
+                    "--args=stardust.cold",
+                    "busybox",
+                    "sleep",
+                    "1000000");
             String arguments = cli.run("exec", VM, "cat", "/proc/cmdline").strip();
             cli.run("cp", probe.toString(), VM + ":/probe");
             cli.run("exec", "-d", VM, "/probe");
@@ -97,20 +113,28 @@ final class HotplugBench {
             if (virsh != null) {
                 Path log = directory.resolve("peer.log");
                 Files.deleteIfExists(log);
-                virsh.execute("create " + Files.writeString(directory.resolve("peer.xml"), DOMAIN.formatted(directory, arguments)));
+                virsh.execute("create "
+                        + Files.writeString(directory.resolve("peer.xml"), DOMAIN.formatted(directory, arguments)));
                 timeSteps(log, libvirt, step -> virsh.execute(virshCommand(step)));
                 virsh.execute("destroy peer");
             }
         }
         ReportTable table = new ReportTable("medians", "Stardust, ms", "its spread", "libvirt, ms", "ratio", "at most");
         for (String what : stardust.names()) {
-            table.row(what, stardust.cell(what), stardust.spread(what), libvirt.cell(what),
-                    virsh == null ? "" : Timings.ratio(stardust.medianMs(what), libvirt.medianMs(what)), what.endsWith(GAP) ? "1.00" : "1.20");
+            table.row(
+                    what,
+                    stardust.cell(what),
+                    stardust.spread(what),
+                    libvirt.cell(what),
+                    virsh == null ? "" : Timings.ratio(stardust.medianMs(what), libvirt.medianMs(what)),
+                    what.endsWith(GAP) ? "1.00" : "1.20");
         }
-        report.add(table).add("A change lasts from the API call until a program in the emulated guest can use the hardware."
-                + " The gap is the longest pass of a loop that sleeps for 4 ms. "
-                + (virsh == null ? "libvirt was not measured: install the packages libvirt-clients and libvirt-daemon."
-                        : "libvirt's guest has its virtio-mem device from the start."));
+        report.add(table)
+                .add("A change lasts from the API call until a program in the emulated guest can use the hardware."
+                        + " The gap is the longest pass of a loop that sleeps for 4 ms. "
+                        + (virsh == null
+                                ? "libvirt was not measured: install the packages libvirt-clients and libvirt-daemon."
+                                : "libvirt's guest has its virtio-mem device from the start."));
     }
 
     private Virsh prepareLibvirt(Path probe) throws IOException {
@@ -136,7 +160,8 @@ final class HotplugBench {
     }
 
     private void update(Integer cpus, String memory) {
-        runJob("update", new Resizes.Size(cpus, memory, null, null, null, null, null, null)); }
+        runJob("update", new Resizes.Size(cpus, memory, null, null, null, null, null, null));
+    }
 
     private void runJob(String operation, Object request) {
         Jobs.await(api, api.post("/vms/" + VM + "/" + operation, request), "", job -> {});

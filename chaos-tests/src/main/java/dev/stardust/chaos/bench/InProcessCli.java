@@ -1,15 +1,16 @@
 package dev.stardust.chaos.bench;
 
-import java.io.ByteArrayOutputStream;
-import dev.stardust.ops.cli.CliContext;
-import java.util.HashMap;
-import java.io.InputStream;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.cli.Main;
-import java.util.Map;
-import java.nio.file.Path;
-import java.nio.charset.StandardCharsets;
 import dev.stardust.chaos.ToolException;
+import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.Main;
+import dev.stardust.ops.demo.LocalCluster;
+import java.io.ByteArrayOutputStream;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
+
 /** Runs commands against a node from this JVM, so that their times include no JVM start. */
 record InProcessCli(LocalCluster cluster, LocalCluster.Member node) {
     /** Returns the output, or throws if the command fails. */

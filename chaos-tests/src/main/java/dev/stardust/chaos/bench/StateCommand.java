@@ -173,9 +173,13 @@ final class StateCommand implements Callable<Integer> {
         Timings took = new Timings();
         List<String> fields = Stream.of(FastBoot.values()).map(FastBoot::field).toList();
         for (int round = 0; round <= rounds; round++) {
-            for (String on : Stream.concat(Stream.of("none", ALL_UNCACHED), fields.stream()).toList()) {
+            for (String on : Stream.concat(Stream.of("none", ALL_UNCACHED), fields.stream())
+                    .toList()) {
                 String switches = fields.stream()
-                        .map(field -> field + ": " + (on.equals(ALL_UNCACHED) ? !field.equals(FastBoot.CACHED_BOOT_STATE.field()) : field.equals(on)))
+                        .map(field -> field + ": "
+                                + (on.equals(ALL_UNCACHED)
+                                        ? !field.equals(FastBoot.CACHED_BOOT_STATE.field())
+                                        : field.equals(on)))
                         .collect(Collectors.joining(", "));
                 Files.writeString(
                         file,

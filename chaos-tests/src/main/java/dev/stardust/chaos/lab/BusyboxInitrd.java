@@ -1,15 +1,18 @@
 package dev.stardust.chaos.lab;
 
 import dev.stardust.vm.initramfs.CpioWriter;
-import java.nio.file.Files;
 import java.io.IOException;
-import java.util.List;
-import java.nio.file.Path;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+
 /** Writes an initramfs with BusyBox and the virtio drivers, but no agent. Internal: not part of the supported API. */
 public final class BusyboxInitrd {
-    private static final List<String> DRIVERS = List.of("virtio_pci", "virtio_blk", "virtio_net", "virtio_mem", "virtio_balloon", "virtiofs");
-    private static final String INIT = """
+    private static final List<String> DRIVERS =
+            List.of("virtio_pci", "virtio_blk", "virtio_net", "virtio_mem", "virtio_balloon", "virtiofs");
+    private static final String INIT =
+            """
             #!/bin/busybox sh
             /bin/busybox --install -s /bin
             mount -t proc p /proc; mount -t sysfs s /sys; mount -t devtmpfs d /dev; mount -t tmpfs -o size=1g t /tmp
@@ -32,7 +35,8 @@ public final class BusyboxInitrd {
                 cpio.folder(name);
             }
             cpio.program("bin/busybox", Files.readAllBytes(linux.busybox()));
-            cpio.program("init", INIT.formatted(String.join(" ", modules), script).getBytes(StandardCharsets.US_ASCII));
+            cpio.program(
+                    "init", INIT.formatted(String.join(" ", modules), script).getBytes(StandardCharsets.US_ASCII));
             for (Path program : programs) {
                 cpio.program("bin/" + program.getFileName(), Files.readAllBytes(program));
             }

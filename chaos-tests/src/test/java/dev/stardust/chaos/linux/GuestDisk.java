@@ -103,8 +103,7 @@ final class GuestDisk {
         Path id = Files.writeString(tree.resolve("etc/machine-id"), MACHINE_ID);
         Files.setLastModifiedTime(id, FileTime.fromMillis(0));
         Files.writeString(Files.createDirectory(tree.resolve("etc/ssh")).resolve("ssh_host_rsa_key"), "old\n");
-        Path keygen =
-                Files.writeString(tree.resolve("bin/ssh-keygen"), "#!/bin/sh\n" + keygenScript + "\n");
+        Path keygen = Files.writeString(tree.resolve("bin/ssh-keygen"), "#!/bin/sh\n" + keygenScript + "\n");
         keygen.toFile().setExecutable(true);
     }
 

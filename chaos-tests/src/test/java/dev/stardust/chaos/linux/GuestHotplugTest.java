@@ -1,34 +1,34 @@
 package dev.stardust.chaos.linux;
 
-import org.junit.jupiter.api.AfterAll;
-import dev.stardust.vm.agent.AgentException;
-import org.junit.jupiter.api.BeforeAll;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import java.time.Duration;
+import static dev.stardust.chaos.linux.QemuGuest.await;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.stardust.chaos.External;
-import java.nio.file.Files;
-import dev.stardust.vm.agent.GuestAgent;
-import dev.stardust.vm.agent.GuestHotplug;
-import java.io.IOException;
-import dev.stardust.vm.initramfs.Initramfs;
 import dev.stardust.chaos.lab.LabCache;
 import dev.stardust.chaos.lab.LabLinux;
-import java.util.List;
+import dev.stardust.vm.agent.AgentException;
+import dev.stardust.vm.agent.GuestAgent;
+import dev.stardust.vm.agent.GuestHotplug;
+import dev.stardust.vm.agent.GuestHotplug.Driver;
+import dev.stardust.vm.initramfs.Initramfs;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ForkJoinPool;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertThrows;
-import static dev.stardust.chaos.linux.QemuGuest.await;
-
-import dev.stardust.vm.agent.GuestHotplug.Driver;
-import java.util.concurrent.ForkJoinPool;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the agent's side of hotplug in a guest whose hardware the test changes through QEMU's monitor. */
 @Tag("linux-portable")
@@ -59,8 +59,13 @@ class GuestHotplugTest {
     private static QemuGuest start(String name, String initrd, String commandLine) throws IOException {
         String options = "-smp 1,maxcpus=4 -m 192,maxmem=2G -device pcie-pci-bridge,id=bridge -M memory-backend=ram"
                 + " -object memory-backend-memfd,id=ram,size=192M -object memory-backend-memfd,id=more,size=512M";
-        return QemuGuest.start(Files.createDirectory(work.resolve(name)), linux.vmlinux(), work.resolve(initrd),
-                work.resolve("root"), commandLine, options.split(" ", -1));
+        return QemuGuest.start(
+                Files.createDirectory(work.resolve(name)),
+                linux.vmlinux(),
+                work.resolve(initrd),
+                work.resolve("root"),
+                commandLine,
+                options.split(" ", -1));
     }
 
     @AfterAll
@@ -86,7 +91,8 @@ class GuestHotplugTest {
     }
 
     private static void assertFails(String cause, CompletionStage<?> request) {
-        String message = assertThrows(AgentException.class, () -> await(request), cause).getMessage();
+        String message =
+                assertThrows(AgentException.class, () -> await(request), cause).getMessage();
         assertTrue(message.contains(cause), message);
     }
 
@@ -148,10 +154,14 @@ class GuestHotplugTest {
     void busyDiskNamesItsHolderAndStaysMounted() throws Exception {
         addDisk("busy");
         await(agent.mountVolume("busy", "/busy", false));
-        assertEquals("", shell("mkdir /busy/a /busy/b /part /over; mount --bind /busy/a /part;"
-                + " mount -o remount,bind,ro,noexec /part; dd if=/dev/zero of=/busy/swap bs=1M count=1 status=none"));
+        assertEquals(
+                "",
+                shell(
+                        "mkdir /busy/a /busy/b /part /over; mount --bind /busy/a /part;"
+                                + " mount -o remount,bind,ro,noexec /part; dd if=/dev/zero of=/busy/swap bs=1M count=1 status=none"));
         String disk = shell("awk '$2 == \"/busy\" {print $1}' /proc/mounts");
-        String sleep = " setsid sleep 1000 >/dev/null 2>&1 & echo $! >/pid; until grep -q sleep /proc/$!/cmdline; do :; done";
+        String sleep =
+                " setsid sleep 1000 >/dev/null 2>&1 & echo $! >/pid; until grep -q sleep /proc/$!/cmdline; do :; done";
         String kill = "kill $(cat /pid); while [ -e /proc/$(cat /pid) ]; do sleep 0.1; done";
         assertHeld(") uses /busy/a", "cd /busy/a;" + sleep, kill);
         assertHeld(") uses " + disk, "exec 5<" + disk + ";" + sleep, kill);
@@ -178,8 +188,10 @@ class GuestHotplugTest {
     void hostDirectoryCanBeMountedAgainAfterItsRelease() throws Exception {
         Path shared = Files.createDirectory(work.resolve("directory"));
         Path socket = work.resolve("fs.sock");
-        Process server = new ProcessBuilder("/usr/lib/qemu/virtiofsd", "--socket-path=" + socket, "-o", "source=" + shared)
-                .redirectError(work.resolve("fs.log").toFile()).start();
+        Process server = new ProcessBuilder(
+                        "/usr/lib/qemu/virtiofsd", "--socket-path=" + socket, "-o", "source=" + shared)
+                .redirectError(work.resolve("fs.log").toFile())
+                .start();
         try {
             await(hotplug.prepare(Driver.FOLDER));
             while (!guest.monitor("chardev-add socket,id=fs,path=" + socket).isEmpty()) {

@@ -1,39 +1,39 @@
 package dev.stardust.chaos.linux;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
 import dev.stardust.chaos.lab.BusyboxInitrd;
-import dev.stardust.vm.qemu.Accelerator;
-import java.util.ArrayList;
-import java.util.Arrays;
-import dev.stardust.chunk.chunk.Blake3;
-import dev.stardust.hypervisor.virtio.blk.BlockBackend;
-import dev.stardust.hypervisor.boot.BootSpec;
-import dev.stardust.vm.initramfs.CpioWriter;
-import java.nio.file.Files;
-import dev.stardust.hypervisor.memory.GuestMemory;
-import dev.stardust.hypervisor.machine.Hotplug;
-import java.io.IOException;
 import dev.stardust.chaos.lab.LabCache;
 import dev.stardust.chaos.lab.LabLinux;
-import java.util.LinkedHashMap;
-import java.util.List;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.hypervisor.boot.BootSpec;
+import dev.stardust.hypervisor.machine.Hotplug;
 import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.hypervisor.machine.MachineSpec;
 import dev.stardust.hypervisor.machine.MachineState;
-import java.util.Map;
-import java.nio.file.Path;
+import dev.stardust.hypervisor.machine.MachineStatus.Phase;
+import dev.stardust.hypervisor.memory.GuestMemory;
+import dev.stardust.hypervisor.virtio.blk.BlockBackend;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.qemu.QemuHost;
 import dev.stardust.vm.qemu.QemuMachine;
 import dev.stardust.vm.qemu.QemuPart;
 import dev.stardust.vm.qemu.QemuSpec;
+import java.io.IOException;
 import java.io.RandomAccessFile;
-import java.nio.channels.SocketChannel;
-import java.nio.charset.StandardCharsets;
 import java.io.UncheckedIOException;
 import java.net.UnixDomainSocketAddress;
+import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
 import org.agrona.concurrent.UnsafeBuffer;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 
 /** A {@link QemuMachine} with a shell on its console. It has no agent, so tests see how Linux alone reacts. */
 final class HotplugMachine implements AutoCloseable {
@@ -48,9 +48,15 @@ final class HotplugMachine implements AutoCloseable {
     private HotplugMachine(Path work, Config config, BootSpec boot, Path base) throws IOException {
         directory = Files.createTempDirectory(work, "vm");
         MachineSpec spec = MachineSpec.of("vm", BOOT_MIB, directory.resolve("serial.log"))
-                .withConsole(directory.resolve("console.sock")).withLayout(config.layout).withBoot(boot).withBase(base)
+                .withConsole(directory.resolve("console.sock"))
+                .withLayout(config.layout)
+                .withBoot(boot)
+                .withBase(base)
                 .withDisks(List.copyOf(config.disks.keySet()));
-        machine = QemuMachine.create(new QemuSpec(spec, directory, config.parts), List.copyOf(config.disks.values()), status -> {},
+        machine = QemuMachine.create(
+                new QemuSpec(spec, directory, config.parts),
+                List.copyOf(config.disks.values()),
+                status -> {},
                 new QemuHost(Accelerator.TCG, Blake3::hashPages, null, pid -> {}));
         hotplug = machine.hotplug();
     }
@@ -70,9 +76,12 @@ final class HotplugMachine implements AutoCloseable {
     static HotplugMachine boot(Path work, Config config) throws IOException {
         LabLinux linux = LabLinux.prepare(LabCache.ofUser());
         Path initrd = work.resolve("initrd");
-        BusyboxInitrd.write(linux, initrd, "stty -echo; while echo '" + PROMPT + "'; read -r line; do eval \"$line\"; done");
-        String arguments = "console=ttyS0 quiet loglevel=1 panic=-1 swiotlb=noforce memhp_default_state=online_movable" + " noreplace-smp cryptomgr.notests mitigations=off";
-        HotplugMachine vm = new HotplugMachine(work, config, new BootSpec(linux.vmlinux(), initrd, arguments, BootSpec.Protocol.AUTO), null);
+        BusyboxInitrd.write(
+                linux, initrd, "stty -echo; while echo '" + PROMPT + "'; read -r line; do eval \"$line\"; done");
+        String arguments = "console=ttyS0 quiet loglevel=1 panic=-1 swiotlb=noforce memhp_default_state=online_movable"
+                + " noreplace-smp cryptomgr.notests mitigations=off";
+        HotplugMachine vm = new HotplugMachine(
+                work, config, new BootSpec(linux.vmlinux(), initrd, arguments, BootSpec.Protocol.AUTO), null);
         vm.machine.resume().toCompletableFuture().join();
         vm.awaitPrompt(0);
         return vm;
@@ -81,11 +90,11 @@ final class HotplugMachine implements AutoCloseable {
     /** Moves the guest to a new QEMU. A clone maps a file with the guest's memory; otherwise the memory is copied. */
     HotplugMachine restored(Config config, boolean clone) throws IOException {
         return save().restore(directory.getParent(), config, clone);
-}
+    }
 
-/** Saves the guest and stops its QEMU. */
-Saved save() throws IOException {
-MachineState state = machine.pauseAndSave(() -> {}, () -> {});
+    /** Saves the guest and stops its QEMU. */
+    Saved save() throws IOException {
+        MachineState state = machine.pauseAndSave(() -> {}, () -> {});
         Path base = directory.resolve("base.mem");
         GuestMemory memory = machine.memory();
         byte[] zeros = new byte[1 << 20];
@@ -107,23 +116,24 @@ MachineState state = machine.pauseAndSave(() -> {}, () -> {});
         }
         close();
         return new Saved(state, base);
-}
+    }
 
-record Saved(MachineState state, Path base) {
-HotplugMachine restore(Path work, Config config, boolean clone) throws IOException {
-HotplugMachine next = new HotplugMachine(work, config, null, base);
-        if (!clone) {
-            var unused = next.machine.memory();
+    record Saved(MachineState state, Path base) {
+        HotplugMachine restore(Path work, Config config, boolean clone) throws IOException {
+            HotplugMachine next = new HotplugMachine(work, config, null, base);
+            if (!clone) {
+                var unused = next.machine.memory();
+            }
+            next.machine.restoreAndResume(state);
+            return next;
         }
-        next.machine.restoreAndResume(state);
-        return next;
-}
     }
 
     /** Runs one line in the guest's shell, and returns its output. */
     String shell(String line) throws IOException {
         int start = log().length();
-        try (SocketChannel console = SocketChannel.open(UnixDomainSocketAddress.of(directory.resolve("console.sock")))) {
+        try (SocketChannel console =
+                SocketChannel.open(UnixDomainSocketAddress.of(directory.resolve("console.sock")))) {
             console.write(StandardCharsets.US_ASCII.encode(line + "\n"));
             awaitPrompt(start);
         }
@@ -161,16 +171,24 @@ HotplugMachine next = new HotplugMachine(work, config, null, base);
         volatile long size = 1 << 20;
 
         @Override
-        public long sizeBytes() { return size; }
+        public long sizeBytes() {
+            return size;
+        }
 
         @Override
-        public void read(long offset, long address, int length) { new UnsafeBuffer(address, length).putBytes(0, bytes, (int) offset, length); }
+        public void read(long offset, long address, int length) {
+            new UnsafeBuffer(address, length).putBytes(0, bytes, (int) offset, length);
+        }
 
         @Override
-        public void write(long offset, long address, int length) { bytes.putBytes((int) offset, new UnsafeBuffer(address, length), 0, length); }
+        public void write(long offset, long address, int length) {
+            bytes.putBytes((int) offset, new UnsafeBuffer(address, length), 0, length);
+        }
 
         @Override
-        public void writeZeroes(long offset, long length) { bytes.setMemory((int) offset, (int) length, (byte) 0); }
+        public void writeZeroes(long offset, long length) {
+            bytes.setMemory((int) offset, (int) length, (byte) 0);
+        }
 
         @Override
         public void flush() {}

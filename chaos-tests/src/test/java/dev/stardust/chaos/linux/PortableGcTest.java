@@ -34,8 +34,7 @@ class PortableGcTest {
 
     @Test
     void aCollectionRunsHooksAndReturnsMemory() throws Exception {
-        pair.run("-d", "--name", "littered", "busybox", "sleep", "1000")
-                .ok();
+        pair.run("-d", "--name", "littered", "busybox", "sleep", "1000").ok();
         pair.shell("littered", "dd if=/dev/zero of=/dev/shm/garbage bs=1M count=64");
         addHook("littered", "broken", "exit 3");
         addHook("littered", "free", "rm /dev/shm/garbage");

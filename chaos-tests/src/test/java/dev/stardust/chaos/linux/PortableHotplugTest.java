@@ -51,8 +51,7 @@ class PortableHotplugTest {
 
     private Cli.Answer type(String line, String... more) throws IOException, InterruptedException {
         return pair.cli()
-                .run(Stream.concat(Stream.of(line.split(" ")), Stream.of(more))
-                        .toArray(String[]::new));
+                .run(Stream.concat(Stream.of(line.split(" ")), Stream.of(more)).toArray(String[]::new));
     }
 
     private String out(String line, String... more) throws IOException, InterruptedException {

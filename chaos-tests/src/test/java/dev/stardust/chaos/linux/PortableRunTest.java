@@ -52,6 +52,7 @@ class PortableRunTest {
     }
 
     @Test
+    @Tag("soak")
     @Timeout(900)
     void interactiveDebianShellHandlesInputInterruptsAndExitCode() throws Exception {
 

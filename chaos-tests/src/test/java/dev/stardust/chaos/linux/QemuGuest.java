@@ -41,7 +41,8 @@ final class QemuGuest implements AutoCloseable {
      * @param root the root disk, which is not modified
      * @param options further options for QEMU
      */
-    static QemuGuest start(Path folder, Path kernel, Path initrd, Path root, String commandLine, String... options) throws IOException {
+    static QemuGuest start(Path folder, Path kernel, Path initrd, Path root, String commandLine, String... options)
+            throws IOException {
         List<String> command = new ArrayList<>(List.of("qemu-system-x86_64", "-M", "q35,accel=tcg", "-cpu", "qemu64"));
         command.addAll(List.of("-m", "192", "-nodefaults", "-display", "none", "-no-reboot"));
         command.addAll(List.of("-kernel", kernel.toString(), "-initrd", initrd.toString()));

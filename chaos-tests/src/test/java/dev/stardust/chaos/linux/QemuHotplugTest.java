@@ -1,42 +1,43 @@
 package dev.stardust.chaos.linux;
 
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.AfterEach;
-import dev.stardust.hypervisor.memory.DirtyBitmap;
-import java.time.Duration;
-import dev.stardust.chaos.External;
-import java.nio.file.Files;
-import dev.stardust.hypervisor.memory.GuestMemory;
-import java.io.IOException;
-import java.net.InetAddress;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import dev.stardust.chaos.External;
 import dev.stardust.chaos.lab.LabCache;
 import dev.stardust.chaos.lab.LabLinux;
-import java.util.List;
-import dev.stardust.ops.demo.LocalCluster;
-import java.util.stream.LongStream;
+import dev.stardust.chaos.linux.HotplugMachine.GrowingDisk;
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.hypervisor.machine.MachineSpec;
-import java.util.Map;
-import dev.stardust.vm.device.Nic;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.nio.file.Path;
-import dev.stardust.vm.qemu.QemuPart;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.hypervisor.memory.GuestMemory;
+import dev.stardust.hypervisor.memory.TouchedPages;
 import dev.stardust.hypervisor.ratelimit.Rate;
 import dev.stardust.hypervisor.ratelimit.RateLimit;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.vm.device.Nic;
+import dev.stardust.vm.qemu.QemuPart;
+import java.io.IOException;
+import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.Test;
-import dev.stardust.hypervisor.memory.TouchedPages;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertThrows;
-import dev.stardust.chaos.linux.HotplugMachine.GrowingDisk;
 
 /** Changes the hardware of Linux under QEMU, and moves the guest to a new QEMU after each kind of change. */
 @Tag("linux-portable")
@@ -48,18 +49,18 @@ class QemuHotplugTest {
 
     private static HotplugMachine.Saved booted;
 
-@TempDir
+    @TempDir
     Path work;
 
     private final HotplugMachine.Config config = new HotplugMachine.Config();
     private HotplugMachine vm;
 
     @BeforeAll
-static void boot(@TempDir Path directory) throws IOException {
-booted = HotplugMachine.boot(directory, new HotplugMachine.Config()).save();
-}
+    static void boot(@TempDir Path directory) throws IOException {
+        booted = HotplugMachine.boot(directory, new HotplugMachine.Config()).save();
+    }
 
-@AfterEach
+    @AfterEach
     void destroy() {
         if (vm != null) {
             vm.close();
@@ -120,8 +121,9 @@ booted = HotplugMachine.boot(directory, new HotplugMachine.Config()).save();
         vm = booted.restore(work, config, false);
         resize(0, 128);
         assertEquals(0, vm.hotplug.balloonMib());
-        attach(QemuPart.of("balloon", "-device", "virtio-balloon-pci,id=balloon").told((monitor, numbers) ->
-                monitor.execute("balloon", JsonNodeFactory.instance.objectNode().put("value", numbers[0]))));
+        attach(QemuPart.of("balloon", "-device", "virtio-balloon-pci,id=balloon")
+                .told((monitor, numbers) -> monitor.execute(
+                        "balloon", JsonNodeFactory.instance.objectNode().put("value", numbers[0]))));
         QemuGuest.await(vm.machine.tell("balloon", (HotplugMachine.BOOT_MIB - 32L) << 20));
         LocalCluster.await("the balloon has inflated", 60_000, () -> vm.hotplug.balloonMib() == 32);
         vm = vm.restored(config, true);
@@ -131,7 +133,7 @@ booted = HotplugMachine.boot(directory, new HotplugMachine.Config()).save();
     @Test
     void disksAttachGrowAndDetach() throws Exception {
         vm = booted.restore(work, config, false);
-GrowingDisk first = attachDisk("first", false, RateLimit.NONE);
+        GrowingDisk first = attachDisk("first", false, RateLimit.NONE);
         GrowingDisk second = attachDisk("second", false, new RateLimit(Rate.perSecond(50 << 20), Rate.UNLIMITED));
         vm.await("grep second /sys/block/vdb/serial");
         for (int mib = 2; mib <= 3; mib++) {
@@ -147,14 +149,15 @@ GrowingDisk first = attachDisk("first", false, RateLimit.NONE);
         vm = vm.restored(config, true);
         assertEquals("tail", vm.shell("dd if=/dev/vdb bs=512 skip=4096 count=1 iflag=direct 2>/dev/null | head -1"));
         detach("second");
-        }
+    }
 
-@Test
-void everySlotIsUsable() throws Exception {
-vm = booted.restore(work, config, false);
-for (int i = 0; i < MachineLayout.SLOTS; i++) {
+    @Test
+    void everySlotIsUsable() throws Exception {
+        vm = booted.restore(work, config, false);
+        for (int i = 0; i < MachineLayout.SLOTS; i++) {
             attachDisk("d" + i, true, RateLimit.NONE);
-vm.await("set -- /sys/block/*; [ -e $1 -a $# = " + (i + 1) + " ]"); }
+            vm.await("set -- /sys/block/*; [ -e $1 -a $# = " + (i + 1) + " ]");
+        }
         assertEquals(MachineLayout.SLOTS, QemuGuest.await(vm.machine.devices()).size());
     }
 
@@ -175,13 +178,15 @@ vm.await("set -- /sys/block/*; [ -e $1 -a $# = " + (i + 1) + " ]"); }
     @Test
     void interfacesPublishPortsAndSurviveTheRemovalOfAnother() throws Exception {
         vm = booted.restore(work, config, false);
-attach(Nic.madeUp(0, null, 1500, List.of()).ofQemu(0));
+        attach(Nic.madeUp(0, null, 1500, List.of()).ofQemu(0));
         InetAddress loopback = InetAddress.getLoopbackAddress();
         int port;
         QemuPart nic;
         try (ServerSocket busy = new ServerSocket(0, 1, loopback)) {
             port = busy.getLocalPort();
-            nic = Nic.madeUp(1, null, 1500, List.of()).ofQemu(1).forwards(List.of("net-1 tcp:127.0.0.1:" + port + "-:80"));
+            nic = Nic.madeUp(1, null, 1500, List.of())
+                    .ofQemu(1)
+                    .forwards(List.of("net-1 tcp:127.0.0.1:" + port + "-:80"));
             assertThrows(MachineException.class, () -> vm.hotplug.addDevice(1, nic));
         }
         attach(nic);
@@ -204,7 +209,9 @@ attach(Nic.madeUp(0, null, 1500, List.of()).ofQemu(0));
         vm = booted.restore(work, config, false);
         Path shared = Files.createDirectory(work.resolve("shared"));
         Path socket = vm.directory.resolve("fs.sock");
-        Process daemon = new ProcessBuilder("/usr/lib/qemu/virtiofsd", "--socket-path=" + socket, "-f", "-o", "source=" + shared).start();
+        Process daemon = new ProcessBuilder(
+                        "/usr/lib/qemu/virtiofsd", "--socket-path=" + socket, "-f", "-o", "source=" + shared)
+                .start();
         try {
             LocalCluster.await("virtiofsd listens", 60_000, () -> Files.exists(socket));
             vm.machine.startDirtyLog();
@@ -241,11 +248,9 @@ attach(Nic.madeUp(0, null, 1500, List.of()).ofQemu(0));
         return backend;
     }
 
-    
-
     private void attach(QemuPart part) {
         vm.hotplug.addDevice(config.slot(part.name()), part);
-config.parts.add(part);
+        config.parts.add(part);
     }
 
     private void detach(String device) {
@@ -265,7 +270,9 @@ config.parts.add(part);
     private long residentMib() throws IOException {
         GuestMemory memory = vm.machine.memory();
         if (memory.file() < 0) {
-            return Long.parseLong(Files.readString(Path.of("/proc/" + vm.machine.processId() + "/statm")).split(" ", -1)[1]) / 256;
+            return Long.parseLong(Files.readString(Path.of("/proc/" + vm.machine.processId() + "/statm"))
+                            .split(" ", -1)[1])
+                    / 256;
         }
         DirtyBitmap data = DirtyBitmap.forBytes(memory.sizeBytes());
         TouchedPages.ofFile(memory.file(), memory.sizeBytes(), data);

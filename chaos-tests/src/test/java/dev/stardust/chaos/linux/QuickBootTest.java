@@ -1,35 +1,34 @@
 package dev.stardust.chaos.linux;
 
-import org.junit.jupiter.api.BeforeEach;
-import dev.stardust.vm.spec.DeploymentSpec;
-import java.nio.file.Files;
-import dev.stardust.vm.agent.GuestAgent;
-import dev.stardust.vm.agent.GuestCommand;
-import java.io.IOException;
-import dev.stardust.vm.initramfs.Initramfs;
-import dev.stardust.chaos.lab.LabCache;
-import dev.stardust.chaos.lab.LabLinux;
-import java.util.Map;
-import java.util.regex.Matcher;
-import java.io.OutputStream;
-import java.nio.file.Path;
-import java.util.regex.Pattern;
-import java.io.RandomAccessFile;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.StandardOpenOption;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertEquals;
 import static dev.stardust.chaos.linux.QemuGuest.await;
 import static dev.stardust.chaos.linux.QemuGuest.shell;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.chaos.lab.LabCache;
+import dev.stardust.chaos.lab.LabLinux;
+import dev.stardust.vm.agent.GuestAgent;
+import dev.stardust.vm.agent.GuestCommand;
+import dev.stardust.vm.initramfs.Initramfs;
+import dev.stardust.vm.spec.DeploymentSpec;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.RandomAccessFile;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.apache.commons.compress.archivers.cpio.CpioArchiveEntry;
 import org.apache.commons.compress.archivers.cpio.CpioArchiveOutputStream;
 import org.apache.commons.compress.archivers.cpio.CpioConstants;
-
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Checks the order of the boot's steps with the options {@code lazyInit} and {@code parallel}. */
 @Tag("linux-portable")
@@ -37,7 +36,6 @@ import org.apache.commons.compress.archivers.cpio.CpioConstants;
 @Timeout(180)
 class QuickBootTest {
     private static final long DISK_BYTES = 256 << 20;
-    
 
     @TempDir
     Path work;
@@ -55,9 +53,17 @@ class QuickBootTest {
     }
 
     private QemuGuest boot(String option) throws Exception {
-        String switches = DeploymentSpec.parse("d.yaml", "{name: d, vms: [{name: a, image: x, fastBoot: {" + option + ": true}}]}")
-                .vms().get(0).boot().args();
-        return QemuGuest.start(work, linux.vmlinux(), initrd, root,
+        String switches = DeploymentSpec.parse(
+                        "d.yaml", "{name: d, vms: [{name: a, image: x, fastBoot: {" + option + ": true}}]}")
+                .vms()
+                .get(0)
+                .boot()
+                .args();
+        return QemuGuest.start(
+                work,
+                linux.vmlinux(),
+                initrd,
+                root,
                 "stardust.root=/dev/vda stardust.grow stardust.id=" + "a".repeat(32) + " " + switches);
     }
 
@@ -84,13 +90,21 @@ class QuickBootTest {
      */
     @Test
     void parallelLoadsDriversConcurrentlyWithEachOtherAndWithTheSetup() throws Exception {
-        GuestDisk.make(linux, work, root,
+        GuestDisk.make(
+                linux,
+                work,
+                root,
                 "cd $(dirname /proc/1/fd/*/table); for i in 1 2 3 4; do true >$i-gate; done; echo opened >/gates");
-        Matcher table = Pattern.compile("modules/table\0+([^\0]*\n)").matcher(Files.readString(initrd, StandardCharsets.ISO_8859_1));
+        Matcher table = Pattern.compile("modules/table\0+([^\0]*\n)")
+                .matcher(Files.readString(initrd, StandardCharsets.ISO_8859_1));
         assertTrue(table.find());
         try (OutputStream out = Files.newOutputStream(initrd, StandardOpenOption.APPEND);
                 CpioArchiveOutputStream cpio = new CpioArchiveOutputStream(out)) {
-            add(cpio, "table", CpioConstants.C_ISREG, table.group(1) + "virtio:* 1-gate 3-gate\nvirtio:* 2-gate 4-gate\n");
+            add(
+                    cpio,
+                    "table",
+                    CpioConstants.C_ISREG,
+                    table.group(1) + "virtio:* 1-gate 3-gate\nvirtio:* 2-gate 4-gate\n");
             for (int i = 1; i <= 4; i++) {
                 add(cpio, i + "-gate", CpioConstants.C_ISFIFO, "");
             }

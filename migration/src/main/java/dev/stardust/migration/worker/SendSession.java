@@ -1,13 +1,12 @@
 package dev.stardust.migration.worker;
 
-import dev.stardust.vm.driver.Capability;
-import dev.stardust.hypervisor.machine.MachineLayout;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.cluster.stream.StreamSender;
 import dev.stardust.cluster.stream.StreamSession;
 import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.hypervisor.machine.LocalMachine;
+import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.PageHasher;
 import dev.stardust.hypervisor.platform.SerialLogTimes;
@@ -24,6 +23,7 @@ import dev.stardust.migration.page.RoundCounts;
 import dev.stardust.migration.worker.MigrationOps.Handover;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.disk.VolumeBlockBackend;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.MemoryTransfer;
 import dev.stardust.vm.worker.WorkerException;
@@ -273,13 +273,18 @@ final class SendSession {
     }
 
     /** The statistics count only the memory that the guest has. */
-private long unusedHeadroomPages() {
-MachineLayout layout = vm.spec().layout();
-long mib = layout == null ? 0 : layout.totalHeadroomMib() - layout.addedMib().stream().mapToLong(Integer::longValue).sum();
-return (mib << 20) / DirtyBitmap.PAGE_SIZE;
-}
+    private long unusedHeadroomPages() {
+        MachineLayout layout = vm.spec().layout();
+        long mib = layout == null
+                ? 0
+                : layout.totalHeadroomMib()
+                        - layout.addedMib().stream()
+                                .mapToLong(Integer::longValue)
+                                .sum();
+        return (mib << 20) / DirtyBitmap.PAGE_SIZE;
+    }
 
-private RoundStats sendRound(int number, Slowing slowing) throws IOException {
+    private RoundStats sendRound(int number, Slowing slowing) throws IOException {
         long beganNs = System.nanoTime();
         long bytesBefore = out.bytes();
         sendPending(number, slowing, false);

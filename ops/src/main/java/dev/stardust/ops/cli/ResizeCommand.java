@@ -1,15 +1,15 @@
 package dev.stardust.ops.cli;
 
-import java.util.regex.Matcher;
-import java.util.Objects;
-import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Resizes;
 import dev.stardust.ops.resource.Resizes.Resized;
 import java.io.PrintWriter;
 import java.util.List;
+import java.util.Objects;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -17,7 +17,8 @@ import picocli.CommandLine.Spec;
 
 /** Base class for the commands that change a VM's size or devices. */
 abstract class ResizeCommand extends ResultCommand<Resized> {
-    private static final Pattern ADVICE = Pattern.compile(Pattern.quote(Resizes.RESTART_ADVICE) + "(?: \\(add([\\w -]+)\\))?$");
+    private static final Pattern ADVICE =
+            Pattern.compile(Pattern.quote(Resizes.RESTART_ADVICE) + "(?: \\(add([\\w -]+)\\))?$");
 
     @Parameters(index = "0", paramLabel = "VM", description = "Name of the VM.")
     String vm;
@@ -47,11 +48,16 @@ abstract class ResizeCommand extends ResultCommand<Resized> {
         if (!advice.find()) {
             return error;
         }
-        String typed = command.root().commandLine().getParseResult().originalArgs().stream().map(ResizeCommand::quoted).collect(Collectors.joining(" "));
-        String target = vm + Stream.of("--node", "--token-file")
-                .flatMap(option -> command.findOption(option).originalStringValues().stream().map(value -> " " + option + " " + quoted(value)))
-                .collect(Collectors.joining());
-        return error + ":\n  stardust stop " + target + " && stardust " + typed + Objects.toString(advice.group(1), "") + " && stardust start " + target;
+        String typed = command.root().commandLine().getParseResult().originalArgs().stream()
+                .map(ResizeCommand::quoted)
+                .collect(Collectors.joining(" "));
+        String target = vm
+                + Stream.of("--node", "--token-file")
+                        .flatMap(option -> command.findOption(option).originalStringValues().stream()
+                                .map(value -> " " + option + " " + quoted(value)))
+                        .collect(Collectors.joining());
+        return error + ":\n  stardust stop " + target + " && stardust " + typed + Objects.toString(advice.group(1), "")
+                + " && stardust start " + target;
     }
 
     private static String quoted(String argument) {

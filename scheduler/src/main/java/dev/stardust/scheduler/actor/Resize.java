@@ -56,7 +56,10 @@ public record Resize(byte[] packedVms, int timeoutS, ActorRef<Scheduler.Decided>
         VmEntry before = picture.vms().get(vm);
         requireIdle(picture, before, both.get(0));
         if (VmSteps.onlyResumes(before)) {
-            throw refused(ErrorCode.REFUSED, before, "it was started from the saved memory of a base, which only works with the original settings. Run a new VM instead");
+            throw refused(
+                    ErrorCode.REFUSED,
+                    before,
+                    "it was started from the saved memory of a base, which only works with the original settings. Run a new VM instead");
         }
         VmEntry wanted = withVolumesPlanned(picture, before, both.get(1));
         requireCapacity(picture, before, wanted, host);

@@ -209,7 +209,8 @@ final class ResizeExecutor {
         List<Op> then = new ArrayList<>(List.of(Kind.RESIZES.delete(vm)));
         if (isKnown(result)) {
             then.addAll(DeploymentPlan.Step.writing(
-                    before, (result.reply().ok() ? resize.wanted() : before.resized(result.actual())).succeeding(before)));
+                    before,
+                    (result.reply().ok() ? resize.wanted() : before.resized(result.actual())).succeeding(before)));
         }
         for (String volume : unusedVolumes) {
             if (picture.usersOf(volume).equals(List.of(vm))) {

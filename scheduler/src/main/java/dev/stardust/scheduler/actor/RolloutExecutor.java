@@ -578,7 +578,9 @@ final class RolloutExecutor {
             abandon(failure);
             return;
         }
-        CompletionStage<?> dropped = failure == null ? VolumeRemoval.removeCopies(catalog, hosts, rollout.steps()) : CompletableFuture.failedStage(failure);
+        CompletionStage<?> dropped = failure == null
+                ? VolumeRemoval.removeCopies(catalog, hosts, rollout.steps())
+                : CompletableFuture.failedStage(failure);
         dropped.whenComplete((done, left) -> endUndone(left));
     }
 

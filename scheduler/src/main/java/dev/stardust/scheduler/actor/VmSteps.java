@@ -289,7 +289,8 @@ final class VmSteps {
                         ErrorCode.CONFLICT,
                         "cannot restore VM " + wanted.spec().name() + ": that would overwrite volume " + volume.name()
                                 + ", which the VM does not currently write to. Start a copy with 'stardust clone SNAPSHOT'"
-                                + " instead, or attach the volume first with 'stardust device add " + wanted.spec().name() + " --volume " + volume.name() + ":" + volume.path() + "'");
+                                + " instead, or attach the volume first with 'stardust device add "
+                                + wanted.spec().name() + " --volume " + volume.name() + ":" + volume.path() + "'");
             }
         }
     }
@@ -355,7 +356,9 @@ final class VmSteps {
 
     /** Whether a VM has nothing to boot in place of the saved memory that it was created from. */
     static boolean onlyResumes(VmEntry vm) {
-        return vm.asMade().spec().base() != null && vm.spec().linux() == null && vm.spec().boot().kernel() == null;
+        return vm.asMade().spec().base() != null
+                && vm.spec().linux() == null
+                && vm.spec().boot().kernel() == null;
     }
 
     private Step changed(

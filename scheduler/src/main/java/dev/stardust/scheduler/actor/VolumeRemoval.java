@@ -1,7 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import java.util.concurrent.CompletableFuture;
-import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -16,9 +14,11 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.catalog.VolumeSnapshot;
+import dev.stardust.vm.spec.VolumeMount;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /** Removes unused volumes from their host and from the cluster state. */

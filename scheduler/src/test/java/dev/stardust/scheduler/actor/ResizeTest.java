@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.vm.catalog.SizeEdits;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -30,6 +29,7 @@ import dev.stardust.vm.catalog.Quota;
 import dev.stardust.vm.catalog.ResizeEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.SizeEdits;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.StoredFile;
 import dev.stardust.vm.catalog.VmEntry;

@@ -1,10 +1,10 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.machine.DeviceReport;
+import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.catalog.GcStats;
 import dev.stardust.vm.guest.GcReport;
 import dev.stardust.vm.guest.GuestAgents;

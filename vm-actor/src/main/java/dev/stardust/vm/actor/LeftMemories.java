@@ -1,8 +1,7 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.vm.driver.Capability;
-import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.registry.Entry;
@@ -12,10 +11,9 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SavedState;
 import dev.stardust.vm.catalog.SnapshotEntry;
-import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.disk.BaseExport;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.layout.DataLayout;
-import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -188,13 +186,15 @@ public final class LeftMemories implements AutoCloseable {
             return Optional.empty();
         }
         // Only the host's records have the hardware, which determines the size of the memory file.
-        return new VmRecords(records).all().values().stream().map(VmRecord::spec)
-                .filter(other -> host.machine(other.name())
-                        .filter(machine -> machine.tag().isEmpty())
-                        .isPresent())
-                .filter(other ->
-                        other.memoryMib() <= LARGEST_RUNNING_MIB && group(other).equals(sort))
-                .findFirst();
+        return new VmRecords(records)
+                .all().values().stream()
+                        .map(VmRecord::spec)
+                        .filter(other -> host.machine(other.name())
+                                .filter(machine -> machine.tag().isEmpty())
+                                .isPresent())
+                        .filter(other -> other.memoryMib() <= LARGEST_RUNNING_MIB
+                                && group(other).equals(sort))
+                        .findFirst();
     }
 
     private List<Path> filesOfGroup(String sort) throws IOException {
@@ -333,20 +333,20 @@ public final class LeftMemories implements AutoCloseable {
     }
 
     /** Excludes holes, such as the VM's unused memory headroom. */
-private static long dataBytes(Path path) throws IOException {
-try (NativeFile file = NativeFile.openRead(path)) {
-long size = file.size();
-long bytes = 0;
-for (long at = file.nextData(0); at < size; ) {
-long end = Math.min(file.nextHole(at), size);
-bytes += end - at;
-at = file.nextData(end);
-}
-return bytes;
-}
-}
+    private static long dataBytes(Path path) throws IOException {
+        try (NativeFile file = NativeFile.openRead(path)) {
+            long size = file.size();
+            long bytes = 0;
+            for (long at = file.nextData(0); at < size; ) {
+                long end = Math.min(file.nextHole(at), size);
+                bytes += end - at;
+                at = file.nextData(end);
+            }
+            return bytes;
+        }
+    }
 
-/** Stops the periodic cleanup. */
+    /** Stops the periodic cleanup. */
     @Override
     public void close() {
         cleaner.shutdown();

@@ -71,8 +71,11 @@ final class ReconfigureHandler {
             return refuses(m.vm(), m.replyTo()::tell);
         }
         if (request instanceof HostActor.Act m) {
-            return m.verb() == HostActor.Verb.START && defers(m.vm(), m); }
-if (request instanceof HostActor.StartVm m) { return defers(m.vm(), m); }
+            return m.verb() == HostActor.Verb.START && defers(m.vm(), m);
+        }
+        if (request instanceof HostActor.StartVm m) {
+            return defers(m.vm(), m);
+        }
         return request instanceof HostActor.Step m
                 && m.event() instanceof VmEvent.OutgoingBegun
                 && refuses(m.vm(), m.reply());

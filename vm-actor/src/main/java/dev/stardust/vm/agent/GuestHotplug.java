@@ -1,12 +1,13 @@
 package dev.stardust.vm.agent;
 
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.time.Duration;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+
 /**
  * Asks the guest agent to start or stop using vCPUs, memory and devices. Every request can be repeated. A request fails
  * with an {@link AgentException} whose message is meant for the user.
@@ -101,7 +102,8 @@ public final class GuestHotplug {
      * @param slot the device's slot in the machine layout. On Stardust's VMM, the guest unbinds that slot's driver
      */
     public CompletionStage<Void> releaseFolder(String tag, String path, int slot) {
-        return run(RELEASE_FOLDER, named(tag).add(AgentFields.PATH, path).add(AgentFields.VALUE, slot), "release " + path);
+        return run(
+                RELEASE_FOLDER, named(tag).add(AgentFields.PATH, path).add(AgentFields.VALUE, slot), "release " + path);
     }
 
     /**
@@ -127,7 +129,8 @@ public final class GuestHotplug {
     }
 
     private static AgentFields withMac(String mac) {
-        return new AgentFields().add(AgentFields.BYTES, HexFormat.ofDelimiter(":").parseHex(mac));
+        return new AgentFields()
+                .add(AgentFields.BYTES, HexFormat.ofDelimiter(":").parseHex(mac));
     }
 
     private CompletionStage<Void> run(int operation, AgentFields fields, String action) {

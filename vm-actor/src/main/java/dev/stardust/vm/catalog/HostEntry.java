@@ -1,10 +1,10 @@
 package dev.stardust.vm.catalog;
 
-import dev.stardust.vm.spec.Shape;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.Shape;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -167,7 +167,8 @@ public record HostEntry(
                 return Optional.of("runs " + system + ", but persistent memory requires a Linux host");
             }
         }
-        if ((spec.extras().hardware() != null && spec.memory() != null) || !spec.extras().shape().equals(Shape.DEFAULT)) {
+        if ((spec.extras().hardware() != null && spec.memory() != null)
+                || !spec.extras().shape().equals(Shape.DEFAULT)) {
             if (level < HOTPLUG_LEVEL) {
                 return Optional.of("runs an older Stardust without hotplug");
             }

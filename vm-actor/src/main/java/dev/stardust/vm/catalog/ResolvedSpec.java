@@ -1,7 +1,6 @@
 package dev.stardust.vm.catalog;
 
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.vm.catalog.StartSource.Origin;
 import dev.stardust.vm.catalog.StartSource.Restore;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.network.GuestNic;
@@ -21,7 +20,6 @@ import dev.stardust.vm.spec.StoredSave;
 import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.spec.Workload;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -370,7 +368,7 @@ public record ResolvedSpec(
      * @param booted the spec that was saved with the cached boot
      */
     public ResolvedSpec booted(String key, ResolvedSpec booted) {
-return SpecRestore.fromCachedBoot(this, key, booted);
+        return SpecRestore.fromCachedBoot(this, key, booted);
     }
 
     /** Returns the part of this snapshot that a cached boot shares between VMs: disks, memory and device state. */
@@ -402,7 +400,7 @@ return SpecRestore.fromCachedBoot(this, key, booted);
 
     /** Returns a copy that keeps the cached-boot disks of {@code made} wherever both specs request the same content. */
     public ResolvedSpec onDisksOf(ResolvedSpec made) {
-return withSystem(SpecRestore.cachedBootDisks(this, made), linux, workload);
+        return withSystem(SpecRestore.cachedBootDisks(this, made), linux, workload);
     }
 
     /**

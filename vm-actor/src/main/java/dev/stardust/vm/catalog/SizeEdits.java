@@ -113,7 +113,8 @@ public final class SizeEdits {
             if (newMaxCpus != 0) {
                 throw invalid(vm, "its largest socket needs a maxCpus of at least " + neededCpus);
             }
-            exceeded.add("maxCpus of " + maxCpus + (had.sockets() == 1 ? "" : " (" + maxCpus / had.sockets() + " per socket)"));
+            exceeded.add("maxCpus of " + maxCpus
+                    + (had.sockets() == 1 ? "" : " (" + maxCpus / had.sockets() + " per socket)"));
             options += " --max-cpus " + neededCpus;
         }
         if (maxMib != 0 && vm.memoryMib() > maxMib) {
@@ -121,7 +122,10 @@ public final class SizeEdits {
             options += " --max-memory " + vm.memoryMib() + "MiB";
         }
         if (!exceeded.isEmpty()) {
-            throw new ClusterException(ErrorCode.CONFLICT, "cannot update VM " + vm.name() + ": it would exceed its " + String.join(" and ", exceeded) + ". " + ResizeEntry.RESTART_ADVICE + " (add" + options + ")");
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot update VM " + vm.name() + ": it would exceed its " + String.join(" and ", exceeded) + ". "
+                            + ResizeEntry.RESTART_ADVICE + " (add" + options + ")");
         }
         return shaped(
                 vm, new Shape(maxCpus, maxMib, had.sockets(), had.socketCpus(), had.nodeMemoryMib(), had.detached()));

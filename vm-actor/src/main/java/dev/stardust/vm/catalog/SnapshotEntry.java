@@ -211,12 +211,14 @@ public record SnapshotEntry(
 
     /** Returns the spec that restores the original VM to this snapshot, without host directories. */
     public ResolvedSpec back(String snapshot) {
-        return SpecRestore.fromSnapshot(spec, snapshot, spec.name(), spec.networks(), true).withFolders(List.of());
+        return SpecRestore.fromSnapshot(spec, snapshot, spec.name(), spec.networks(), true)
+                .withFolders(List.of());
     }
 
     /** Returns the spec of a clone of this snapshot, with its own name and addresses. */
     public ResolvedSpec another(String snapshot, String name) {
-        return SpecRestore.fromSnapshot(whole(snapshot), 
+        return SpecRestore.fromSnapshot(
+                        whole(snapshot),
                         snapshot,
                         name,
                         spec.networks().stream().map(ResolvedSpec.Nic::forClone).toList(),

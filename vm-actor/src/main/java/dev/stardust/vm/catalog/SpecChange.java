@@ -1,19 +1,19 @@
 package dev.stardust.vm.catalog;
 
-import java.util.Collections;
-import java.util.function.Function;
-import dev.stardust.vm.spec.Shape;
-import dev.stardust.vm.spec.VmLimits;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.PersistentMemory;
+import dev.stardust.vm.spec.Shape;
+import dev.stardust.vm.spec.VmLimits;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Function;
 
 /** Pure functions that compare and merge an existing VM's spec with a new spec during a deploy or a restore. */
 public final class SpecChange {
@@ -206,9 +206,11 @@ public final class SpecChange {
      * volume, or the data of a deleted disk.
      */
     public static boolean outdatesSnapshots(ResolvedSpec before, ResolvedSpec after) {
-        List<String> had = before.extras().volumes().stream().map(VolumeMount::name).toList();
+        List<String> had =
+                before.extras().volumes().stream().map(VolumeMount::name).toList();
         return after.disks().size() < before.disks().size()
-                || after.extras().volumes().stream().anyMatch(volume -> volume.replicated() == null && !had.contains(volume.name()));
+                || after.extras().volumes().stream()
+                        .anyMatch(volume -> volume.replicated() == null && !had.contains(volume.name()));
     }
 
     /** Returns {@code vm} with those resources of {@code other} that {@code fields} name. */
@@ -217,14 +219,18 @@ public final class SpecChange {
         Function<String, ResolvedSpec> source = field -> fields.contains(field) ? all : vm;
         // A size is valid only together with its limits and sockets.
         boolean wholeSize = !Collections.disjoint(fields, List.of("cpus", "memory", "maxCpus", "maxMemory"))
-                && !Collections.disjoint(vm.extras().shape().differences(all.extras().shape()), List.of("sockets", "maxCpus", "maxMemory"));
+                && !Collections.disjoint(
+                        vm.extras().shape().differences(all.extras().shape()),
+                        List.of("sockets", "maxCpus", "maxMemory"));
         ResolvedSpec cpus = wholeSize ? all : source.apply("cpus");
         ResolvedSpec memory = wholeSize ? all : source.apply("memory");
-        Shape shape = cpus.extras().shape().withNodeMemory(memory.extras().shape().nodeMemoryMib());
+        Shape shape =
+                cpus.extras().shape().withNodeMemory(memory.extras().shape().nodeMemoryMib());
         for (int i = 0; i < Math.max(VmLimits.MAX_DISKS, VmLimits.MAX_NETWORKS); i++) {
             String disk = Shape.disk(i);
             String nic = Shape.network(i);
-            shape = shape.withAttached(disk, source.apply("disks").extras().shape().isAttached(disk))
+            shape = shape.withAttached(
+                            disk, source.apply("disks").extras().shape().isAttached(disk))
                     .withAttached(nic, source.apply("networks").extras().shape().isAttached(nic));
         }
         ResolvedSpec mixed = SizeEdits.shaped(source.apply("volumes"), shape)

@@ -2,49 +2,88 @@ package dev.stardust.vm.catalog;
 
 import java.util.ArrayList;
 import java.util.List;
+
 /** Derives the spec of a VM that starts from a snapshot or a cached boot. */
 final class SpecRestore {
-private SpecRestore() {}
+    private SpecRestore() {}
 
-/**
- * Returns the spec of a VM that is restored from a snapshot.
- *
- * @param self true to restore the same VM, false to create a clone
- */
-static ResolvedSpec fromSnapshot(ResolvedSpec saved, String snapshot, String name, List<ResolvedSpec.Nic> networks, boolean self) {
-List<ResolvedSpec.Disk> disks = self ? saved.disks() : disksOfCopy(saved);
-StartSource.Origin origin = self ? StartSource.Origin.SAME_VM : StartSource.Origin.OTHER_VM;
-ResolvedSpec next = SavedState.of(saved).map(state -> restoring(saved.named(name).withNetworks(networks), disks, new StartSource.Restore(state, origin, snapshot))).orElseGet(() -> saved.coldBooting(name, disks, networks));
-return self ? next : next.withVolumes(saved.extras().volumes().stream().map(volume -> volume.of(name)).toList());
-}
+    /**
+     * Returns the spec of a VM that is restored from a snapshot.
+     *
+     * @param self true to restore the same VM, false to create a clone
+     */
+    static ResolvedSpec fromSnapshot(
+            ResolvedSpec saved, String snapshot, String name, List<ResolvedSpec.Nic> networks, boolean self) {
+        List<ResolvedSpec.Disk> disks = self ? saved.disks() : disksOfCopy(saved);
+        StartSource.Origin origin = self ? StartSource.Origin.SAME_VM : StartSource.Origin.OTHER_VM;
+        ResolvedSpec next = SavedState.of(saved)
+                .map(state -> restoring(
+                        saved.named(name).withNetworks(networks),
+                        disks,
+                        new StartSource.Restore(state, origin, snapshot)))
+                .orElseGet(() -> saved.coldBooting(name, disks, networks));
+        return self
+                ? next
+                : next.withVolumes(saved.extras().volumes().stream()
+                        .map(volume -> volume.of(name))
+                        .toList());
+    }
 
-/** Returns the disks for a copy of a saved VM. The origin of a copy is the saved content, not the image. */
-static List<ResolvedSpec.Disk> disksOfCopy(ResolvedSpec saved) { return saved.disks().stream().map(disk -> disk.now(disk.manifest())).toList(); }
+    /** Returns the disks for a copy of a saved VM. The origin of a copy is the saved content, not the image. */
+    static List<ResolvedSpec.Disk> disksOfCopy(ResolvedSpec saved) {
+        return saved.disks().stream().map(disk -> disk.now(disk.manifest())).toList();
+    }
 
-/** Returns a saved state for {@code vm} to resume. The state of another VM resumes as a copy, with the addresses of {@code vm}. */
-static ResolvedSpec into(ResolvedSpec vm, ResolvedSpec saved) {
-if (saved.isSameVm(vm)) { return saved; }
-List<ResolvedSpec.Nic> unaddressed = saved.networks().stream().map(nic -> new ResolvedSpec.Nic(nic.bridge(), null, nic.mtu(), nic.limitMbits(), nic.ports(), null)).toList();
-return SpecChange.keepingAddresses(vm, saved.starting(saved.name(), saved.disks(), unaddressed, saved.base(), saved.memory(), saved.state(), null)).withId(vm.id());
-}
+    /** Returns a saved state for {@code vm} to resume. The state of another VM resumes as a copy, with the addresses of {@code vm}. */
+    static ResolvedSpec into(ResolvedSpec vm, ResolvedSpec saved) {
+        if (saved.isSameVm(vm)) {
+            return saved;
+        }
+        List<ResolvedSpec.Nic> unaddressed = saved.networks().stream()
+                .map(nic -> new ResolvedSpec.Nic(nic.bridge(), null, nic.mtu(), nic.limitMbits(), nic.ports(), null))
+                .toList();
+        return SpecChange.keepingAddresses(
+                        vm,
+                        saved.starting(
+                                saved.name(),
+                                saved.disks(),
+                                unaddressed,
+                                saved.base(),
+                                saved.memory(),
+                                saved.state(),
+                                null))
+                .withId(vm.id());
+    }
 
-static ResolvedSpec fromCachedBoot(ResolvedSpec vm, String key, ResolvedSpec booted) {
-List<ResolvedSpec.Disk> disks = new ArrayList<>();
-for (ResolvedSpec.Disk disk : vm.disks()) { disks.add(disk.startingAs(booted.disks().get(disks.size()).manifest())); }
-SavedState state = new SavedState(booted.memory(), booted.state());
-return restoring(vm, disks, new StartSource.Restore(state, StartSource.Origin.CACHED_BOOT, key)).on(booted.hypervisor());
-}
+    static ResolvedSpec fromCachedBoot(ResolvedSpec vm, String key, ResolvedSpec booted) {
+        List<ResolvedSpec.Disk> disks = new ArrayList<>();
+        for (ResolvedSpec.Disk disk : vm.disks()) {
+            disks.add(disk.startingAs(booted.disks().get(disks.size()).manifest()));
+        }
+        SavedState state = new SavedState(booted.memory(), booted.state());
+        return restoring(vm, disks, new StartSource.Restore(state, StartSource.Origin.CACHED_BOOT, key))
+                .on(booted.hypervisor());
+    }
 
-static List<ResolvedSpec.Disk> cachedBootDisks(ResolvedSpec wanted, ResolvedSpec made) {
-List<ResolvedSpec.Disk> disks = new ArrayList<>(wanted.disks());
-for (int i = 0; i < Math.min(disks.size(), made.disks().size()); i++) {
-ResolvedSpec.Disk has = made.disks().get(i);
-if (disks.get(i).manifest().equals(has.wanted())) { disks.set(i, disks.get(i).startingAs(has.manifest())); }
-}
-return disks;
-}
+    static List<ResolvedSpec.Disk> cachedBootDisks(ResolvedSpec wanted, ResolvedSpec made) {
+        List<ResolvedSpec.Disk> disks = new ArrayList<>(wanted.disks());
+        for (int i = 0; i < Math.min(disks.size(), made.disks().size()); i++) {
+            ResolvedSpec.Disk has = made.disks().get(i);
+            if (disks.get(i).manifest().equals(has.wanted())) {
+                disks.set(i, disks.get(i).startingAs(has.manifest()));
+            }
+        }
+        return disks;
+    }
 
-private static ResolvedSpec restoring(ResolvedSpec vm, List<ResolvedSpec.Disk> disks, StartSource.Restore from) {
-return vm.starting(vm.name(), disks, vm.networks(), from.storedBase(), from.saved().memory(), from.saved().deviceState(), from.storedItself());
-}
+    private static ResolvedSpec restoring(ResolvedSpec vm, List<ResolvedSpec.Disk> disks, StartSource.Restore from) {
+        return vm.starting(
+                vm.name(),
+                disks,
+                vm.networks(),
+                from.storedBase(),
+                from.saved().memory(),
+                from.saved().deviceState(),
+                from.storedItself());
+    }
 }

@@ -167,7 +167,8 @@ public record VmEntry(
 
     /** Returns this VM restored to a snapshot. If the snapshot has no memory, a VM of a deployment boots its current revision. */
     public VmEntry back(ResolvedSpec other, String snapshot) {
-        VmEntry restored = asMade().at(snapshot).restoredAs(SpecChange.namingImages(SpecRestore.into(spec, other), this));
+        VmEntry restored =
+                asMade().at(snapshot).restoredAs(SpecChange.namingImages(SpecRestore.into(spec, other), this));
         if (revision != null) {
             restored = restored.running(
                     VmRevision.of(revision.number()).growing(snapshot.equals(spec.base()) ? grownDisks() : null));

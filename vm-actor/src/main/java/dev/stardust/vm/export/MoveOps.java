@@ -1,10 +1,10 @@
 package dev.stardust.vm.export;
 
-import dev.stardust.hypervisor.libc.Libc;
-import dev.stardust.hypervisor.libc.MappedMemory;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.libc.MappedMemory;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.memory.GuestMemory;

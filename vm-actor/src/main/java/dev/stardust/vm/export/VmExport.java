@@ -1,6 +1,5 @@
 package dev.stardust.vm.export;
 
-import dev.stardust.vm.driver.Capability;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.hypervisor.libc.HostSystem;
@@ -12,6 +11,7 @@ import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.disk.BaseExport.Reply;
 import dev.stardust.vm.disk.BaseExport.Taken;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.MemoryTransfer;
 import dev.stardust.vm.worker.WorkerCodec;

@@ -43,8 +43,8 @@ record DiskChange(LiveVm vm) {
     private void deleteLast() throws IOException {
         int last = vm.spec().disks().size() - 1;
         // The files go first: if the node is killed, the disk is still listed and the deletion is repeated.
-HostDisks.delete(vm.directory(), last);
-vm.apply(LiveVm.shaped(
+        HostDisks.delete(vm.directory(), last);
+        vm.apply(LiveVm.shaped(
                 withDisks(vm.spec().disks().subList(0, last)), vm.shape().withAttached(Shape.disk(last), true)));
     }
 
@@ -90,7 +90,7 @@ vm.apply(LiveVm.shaped(
         String name = Shape.disk(index);
         long bytes = vm.host.growth().grow(vm.spec(), index, larger.manifest(), vm.machine());
         vm.record(vm.host.growth().recover(vm.spec())); // The VM may stop before its file system has grown.
-vm.report("grew " + name + " to " + (bytes >> 20) + " MiB");
+        vm.report("grew " + name + " to " + (bytes >> 20) + " MiB");
         try {
             if (vm.shape().isAttached(name)) {
                 LiveVm.request(vm.machine(), HotplugOps.DISK_GREW, Map.of("serial", name), vm.timeout);

@@ -171,8 +171,12 @@ public final class LiveVm {
     /** Adds a device, and removes it again if the guest cannot set it up. */
     void attach(ResolvedSpec next, Runnable setUp, Runnable release) throws IOException {
         ResolvedSpec before = spec;
-        confine(next); try { apply(next); } finally { confine(spec); // After a failure, the worker must lose its new access.
-}
+        confine(next);
+        try {
+            apply(next);
+        } finally {
+            confine(spec); // After a failure, the worker must lose its new access.
+        }
         try {
             setUp.run();
         } catch (RuntimeException e) {
@@ -188,8 +192,15 @@ public final class LiveVm {
     /** Removes a device once the guest has released it, and otherwise sets it up again. */
     void detach(ResolvedSpec next, Runnable release, Runnable setUp) throws IOException {
         release.run();
-        boolean released; try { released = apply(next); } finally { if (!spec.equals(next)) { setUp.run(); } }
-if (!released) {
+        boolean released;
+        try {
+            released = apply(next);
+        } finally {
+            if (!spec.equals(next)) {
+                setUp.run();
+            }
+        }
+        if (!released) {
             throw new IOException("the guest did not release the device within " + timeout.toSeconds()
                     + " s. Try again with a longer --timeout, or stop the VM first");
         }

@@ -105,7 +105,8 @@ record MemoryChange(LiveVm vm) {
     }
 
     private void withhold(int mib) throws IOException {
-        int beforeMib = vm.hardware().bootMemoryMib() - nodes().get(0); attachBalloon();
+        int beforeMib = vm.hardware().bootMemoryMib() - nodes().get(0);
+        attachBalloon();
         setBalloon(mib);
         // A guest may ignore the target, but cannot lower its reservation by exceeding it.
         int reached = Math.max(0, Math.min(Math.max(mib, beforeMib), await(HotplugOps.Status::balloonMib, mib)));

@@ -114,7 +114,8 @@ record MountChange(LiveVm vm) {
     }
 
     private void release(String tag, FolderMount folder) {
-        vm.inGuest(guest -> guest.releaseFolder(tag, folder.path(), vm.layout().slots().get(tag)));
+        vm.inGuest(guest ->
+                guest.releaseFolder(tag, folder.path(), vm.layout().slots().get(tag)));
     }
 
     void stopUnusedServers() throws IOException {

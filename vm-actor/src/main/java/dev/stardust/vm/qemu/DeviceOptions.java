@@ -131,7 +131,7 @@ final class DeviceOptions {
         }
         // vhost-user-fs has no legacy interface, and rejects the property.
         String modern = option.value().startsWith("vhost-user-fs-") ? "" : ",disable-legacy=on";
-        return QemuOption.device(option.value() + (option.id() == null ? ",id=slot-" + slot : "")
-                + modern + ",romfile=,bus=slots,addr=" + Integer.toHexString(slot + 1));
+        return QemuOption.device(option.value() + (option.id() == null ? ",id=slot-" + slot : "") + modern
+                + ",romfile=,bus=slots,addr=" + Integer.toHexString(slot + 1));
     }
 }

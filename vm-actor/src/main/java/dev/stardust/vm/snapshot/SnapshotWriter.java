@@ -1,6 +1,5 @@
 package dev.stardust.vm.snapshot;
 
-import dev.stardust.vm.driver.Capability;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.DiskData;
@@ -24,6 +23,7 @@ import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.TouchedPages;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.disk.BaseExport;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.StoredSave;
 import dev.stardust.vm.spec.VolumeMount;

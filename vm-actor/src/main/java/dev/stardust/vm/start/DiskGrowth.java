@@ -1,6 +1,5 @@
 package dev.stardust.vm.start;
 
-import java.util.Objects;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.DiskRebase;
@@ -13,6 +12,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletionException;
 
 /**
@@ -63,7 +63,16 @@ public final class DiskGrowth {
         List<ResolvedSpec.Disk> actual = new ArrayList<>();
         for (ResolvedSpec.Disk disk : vm.disks()) {
             String manifest = settledManifest(vm, actual.size());
-            actual.add(manifest.equals(disk.manifest()) ? disk : new ResolvedSpec.Disk(manifest, disk.readOnly(), disk.limit(), disk.image(), Objects.requireNonNullElse(disk.wanted(), disk.manifest()), disk.imageUnknown()));
+            actual.add(
+                    manifest.equals(disk.manifest())
+                            ? disk
+                            : new ResolvedSpec.Disk(
+                                    manifest,
+                                    disk.readOnly(),
+                                    disk.limit(),
+                                    disk.image(),
+                                    Objects.requireNonNullElse(disk.wanted(), disk.manifest()),
+                                    disk.imageUnknown()));
         }
         return vm.withSystem(actual, vm.linux(), vm.workload());
     }

@@ -1,10 +1,10 @@
 package dev.stardust.vm.start;
 
 import dev.stardust.hypervisor.machine.MachineLayout;
-import dev.stardust.vm.spec.FastBoot;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.persistence.PersistentDevice;
+import dev.stardust.vm.spec.FastBoot;
 
 /**
  * Builds the kernel command line of a Linux guest that boots from an image. The guest agent's parameters are described
@@ -18,9 +18,9 @@ public final class KernelCommandLine {
     private static final String HOST = "stardust.host=";
 
     /** With more possible CPUs, Linux addresses interrupts physically. */
-private static final int MAX_LOGICAL_APICS = 8;
+    private static final int MAX_LOGICAL_APICS = 8;
 
-private KernelCommandLine() {}
+    private KernelCommandLine() {}
 
     /**
      * Returns the kernel command line of a VM.
@@ -65,12 +65,13 @@ private KernelCommandLine() {}
         if (spec.extras().hardware() != null) {
             // Headroom above 4 GiB would make Linux set aside 64 MiB for bounce buffers, which virtio does not use.
             add(words, "swiotlb=", "noforce");
-// Linux would otherwise patch its own code when it gets a second vCPU, which stalls the guest.
-add(words, "noreplace-smp", "");
-MachineLayout layout = spec.extras().hardware().layout();
-if (layout.sockets() > 1 && layout.maxCpus() <= MAX_LOGICAL_APICS) {
-// QEMU's emulated APIC loses logically addressed interrupts for vCPUs that follow an absent one.
-add(words, "possible_cpus=", Integer.toString(MAX_LOGICAL_APICS + 1)); }
+            // Linux would otherwise patch its own code when it gets a second vCPU, which stalls the guest.
+            add(words, "noreplace-smp", "");
+            MachineLayout layout = spec.extras().hardware().layout();
+            if (layout.sockets() > 1 && layout.maxCpus() <= MAX_LOGICAL_APICS) {
+                // QEMU's emulated APIC loses logically addressed interrupts for vCPUs that follow an absent one.
+                add(words, "possible_cpus=", Integer.toString(MAX_LOGICAL_APICS + 1));
+            }
         }
         // Not part of the switch's stored arguments: changing those would restart VMs and void Secure Boot approvals.
         if (FastBoot.SKIP_NONESSENTIAL.isOn(spec.boot()) && !spec.hasSecureBoot()) {

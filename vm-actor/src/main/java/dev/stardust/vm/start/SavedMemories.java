@@ -1,6 +1,5 @@
 package dev.stardust.vm.start;
 
-import dev.stardust.vm.driver.Capability;
 import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
@@ -10,6 +9,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SavedState;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;

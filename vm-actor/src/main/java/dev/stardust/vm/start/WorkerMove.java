@@ -84,7 +84,8 @@ public final class WorkerMove {
      */
     public RemoteMachine move(PlacedVm vm, CreateMachine now, CreateMachine next) throws IOException {
         if (!now.devices().folders().isEmpty()) {
-            throw new IOException("VM " + vm.name() + " needs a new worker process, but its host directories cannot move there. Detach them first");
+            throw new IOException("VM " + vm.name()
+                    + " needs a new worker process, but its host directories cannot move there. Detach them first");
         }
         RemoteMachine machine = running(vm.name());
         try (Move move = new Move(vm, now, next, machine.workerId())) {

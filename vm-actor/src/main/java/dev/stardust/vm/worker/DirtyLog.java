@@ -1,7 +1,8 @@
 package dev.stardust.vm.worker;
 
-import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.machine.LocalMachine;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
+
 /**
  * A claim on a machine's only dirty page log. Snapshots keep the log running between them, and must notice when a
  * migration has used it in the meantime.

@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker;
 
-import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.chunk.offline.LocalStore;
 import dev.stardust.hypervisor.libc.DeadManTimer;
 import dev.stardust.hypervisor.libc.HostSystem;
@@ -10,6 +9,7 @@ import dev.stardust.vm.disk.DiskOpener;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.qemu.QemuSupport;
+import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -76,7 +76,8 @@ public final class WorkerRuntime {
                     System.getProperty(CONFINED) != null,
                     HostSystem.IS_LINUX ? WorkerRuntime::confineWith : child -> OrphanedQemus.note(workerDir, child));
             Map<Hypervisor, MachineFactory> factories = Map.of(Hypervisor.KVM, kvm, Hypervisor.QEMU, qemu);
-run(workerDir, extensions, (spec, listener, events) -> factories.get(spec.hypervisor())
+            run(workerDir, extensions, (spec, listener, events) -> factories
+                    .get(spec.hypervisor())
                     .create(spec, listener, events));
         }
     }

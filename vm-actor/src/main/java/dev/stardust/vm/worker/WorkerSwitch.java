@@ -1,7 +1,7 @@
 package dev.stardust.vm.worker;
 
-import dev.stardust.vm.driver.Capability;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
+import dev.stardust.vm.driver.Capability;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -72,7 +72,8 @@ public final class WorkerSwitch implements AutoCloseable {
                 spec.persistent(),
                 spec.layout());
         run(() -> {
-            target = workers.spawn(new WorkerUse(all, spec.hypervisor().has(Capability.CHILD_PROCESS), false, permit != null, true));
+            target = workers.spawn(
+                    new WorkerUse(all, spec.hypervisor().has(Capability.CHILD_PROCESS), false, permit != null, true));
             target.creating++;
         });
         workers.permitted(target, permit).join();

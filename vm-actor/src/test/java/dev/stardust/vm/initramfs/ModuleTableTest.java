@@ -43,7 +43,8 @@ class ModuleTableTest {
                         "virtio:d00000002v* 00-virtio_ring.ko 01-virtio.ko 02-virtio_blk.ko",
                         "fs-xfs 03-libcrc32c.ko 04-xfs.ko",
                         "later 00-virtio_ring.ko 01-virtio.ko 02-virtio_blk.ko",
-                        "later 05-overlay.ko", "hotplug-virtio_mem 00-virtio_ring.ko 01-virtio.ko 06-virtio_mem.ko"),
+                        "later 05-overlay.ko",
+                        "hotplug-virtio_mem 00-virtio_ring.ko 01-virtio.ko 06-virtio_mem.ko"),
                 table.lines());
         assertEquals(
                 List.of("virtio_ring", "virtio", "virtio_blk", "libcrc32c", "xfs", "overlay", "virtio_mem"),

@@ -105,7 +105,8 @@ class WorkerMoveTest {
         now = request(null, Devices.NONE, disk);
         withVolume = request(null, Devices.NONE, disk, disk("volumes/v"));
         Boot boot = Boot.of(
-                TestGuestFile.extract(data.resolve("vms/a")).toString(), "hb_ms=100 check_s=1 disk_kibs=400 disk_ws_mib=1");
+                TestGuestFile.extract(data.resolve("vms/a")).toString(),
+                "hb_ms=100 check_s=1 disk_kibs=400 disk_ws_mib=1");
         RemoteMachine machine = await(workers.start(request(boot, Devices.NONE, disk), false));
         assertContinues();
         return machine;
@@ -150,7 +151,9 @@ class WorkerMoveTest {
         moves.move(VM, now, withVolume);
 
         assertNotEquals(shared, machine.workerPid());
-assertEquals("{\"volumes\":{\"" + data + "/volumes/v\":true},\"connects\":false,\"userNetwork\":false,\"ports\":[]}", Files.readAllLines(Path.of(machine.workerFolder() + ".access")).get(1));
+        assertEquals(
+                "{\"volumes\":{\"" + data + "/volumes/v\":true},\"connects\":false,\"userNetwork\":false,\"ports\":[]}",
+                Files.readAllLines(Path.of(machine.workerFolder() + ".access")).get(1));
         assertContinues();
         assertFalse(moves.isNeeded(now, withVolume));
         assertTrue(moves.isNeeded(now, now), "the worker can still read the volume");

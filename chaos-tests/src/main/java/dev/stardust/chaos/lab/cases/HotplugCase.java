@@ -1,11 +1,11 @@
 package dev.stardust.chaos.lab.cases;
 
-import dev.stardust.hypervisor.boot.BootSpec;
 import static dev.stardust.chaos.lab.LabContext.check;
 
 import dev.stardust.chaos.lab.LabContext;
 import dev.stardust.chaos.lab.LabGuest;
 import dev.stardust.chaos.lab.LinuxCase;
+import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.machine.DevicePart;
 import dev.stardust.hypervisor.machine.Hotplug;
 import dev.stardust.hypervisor.machine.KvmMachine;
@@ -118,7 +118,10 @@ final class HotplugCase implements LinuxCase {
         LabGuest first = lab.start(
                 LinuxGuest.empty(lab, "before")
                         .withBoot(new BootSpec(
-                                lab.files().vmlinux(), lab.files().initramfs(), lab.commandLine(), BootSpec.Protocol.PVH))
+                                lab.files().vmlinux(),
+                                lab.files().initramfs(),
+                                lab.commandLine(),
+                                BootSpec.Protocol.PVH))
                         .withDisks(List.of(BOOT_DISK))
                         .withLayout(
                                 new MachineLayout(2 * CPU, List.of(0), HEADROOM_MIB, List.of(0, 0), Map.of("boot", 0))),
