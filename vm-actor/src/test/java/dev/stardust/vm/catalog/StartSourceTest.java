@@ -50,12 +50,12 @@ final class StartSourceTest {
     void restoresSameVmOrCloneOnlyFromSavedMemory() {
         assertEquals(
                 new Restore(SAVED, Origin.SAME_VM, "s"),
-                StartSource.of(SNAPSHOT.restoredAs("s", "vm", List.of(), true)));
+                StartSource.of(SpecRestore.fromSnapshot(SNAPSHOT, "s", "vm", List.of(), true)));
         assertEquals(
                 new Restore(SAVED, Origin.OTHER_VM, "s"),
-                StartSource.of(SNAPSHOT.restoredAs("s", "clone", List.of(), false)));
+                StartSource.of(SpecRestore.fromSnapshot(SNAPSHOT, "s", "clone", List.of(), false)));
         ResolvedSpec disksOnly = VM.saved(List.of(), List.of(), null, "bb");
-        assertEquals(VM, disksOnly.restoredAs("s", "vm", List.of(), true));
+        assertEquals(VM, SpecRestore.fromSnapshot(disksOnly, "s", "vm", List.of(), true));
     }
 
     @Test
