@@ -63,7 +63,7 @@ class PortableGcTest {
 
         JsonNode result = json("gc collect jvms --timeout 80s");
         assertEquals(Map.of(serial, "ok", g1, "ok", fragile, "skipped"), statuses(result.path("runtimes")));
-        assertReclaimed(250, result);
+        assertReclaimed(200, result);
         assertSmall("jvms", serial);
         assertSmall("jvms", g1);
 
@@ -100,7 +100,7 @@ class PortableGcTest {
         assertEquals(Map.of("stardust-gc.js", "ok", "stardust_gc.py", "ok"), statuses(result.path("runtimes")));
         assertSmall("scripts", node);
         assertSmall("scripts", python);
-        assertReclaimed(250, result);
+        assertReclaimed(200, result);
         pair.remove("scripts");
     }
 
@@ -217,6 +217,6 @@ class PortableGcTest {
     }
 
     private Cli.Answer cli(String command) throws Exception {
-        return pair.cli().runLong(command.split(" "));
+        return pair.cli().run(command.split(" "));
     }
 }

@@ -126,11 +126,7 @@ final class ResizeExecutor {
             if (picture.stateOf(host) != HostState.ALIVE) {
                 throw unfinished("its host " + picture.hostName(host) + " is down");
             }
-            return ask(picture, resize.wanted().spec()).thenCompose(result -> {
-                if (isKnown(result)) {
-                    return finish(result, List.of());
-                }
-                return System.nanoTime() < deadlineNs
+            return askIfReachable(picture, resize.wanted().spec()).thenCompose(result -> { if (isKnown(result)) { return finish(result, List.of()); } return System.nanoTime() < deadlineNs
                         ? Hosts.later(RETRY_DELAY, () -> repeatUntil(deadlineNs))
                         : revert(result);
             });
@@ -142,7 +138,7 @@ final class ResizeExecutor {
         return catalog.current()
                 .thenCompose(picture -> {
                     requireOwnership(picture);
-                    return ask(picture, picture.vms().get(vm).spec());
+                    return askIfReachable(picture, picture.vms().get(vm).spec());
                 })
                 .thenCompose(result -> {
                     if (!isKnown(result)) {
@@ -153,10 +149,16 @@ final class ResizeExecutor {
                 });
     }
 
-    private CompletionStage<Result> ask(Picture picture, ResolvedSpec spec) {
+    /** A restarted node holds its lease before it receives messages, and a lost request would wait for minutes. */
+private CompletionStage<Result> askIfReachable(Picture picture, ResolvedSpec spec) {
+return hosts.look(picture.placed(vm).host(), vm).thenCompose(view -> view.isPresent() ? ask(picture, spec) : CompletableFuture.completedStage(unanswered("its host does not respond")));
+}
+
+private Result unanswered(String why) { return new Result(VmReply.failed(vm, ErrorCode.TIMEOUT, why), null, Map.of(), List.of()); }
+
+private CompletionStage<Result> ask(Picture picture, ResolvedSpec spec) {
         return send(catalog, hosts, picture, spec, resize.timeoutS())
-                .exceptionally(failure -> new Result(
-                        VmReply.failed(vm, ErrorCode.TIMEOUT, Causes.text(failure)), null, Map.of(), List.of()));
+                .exceptionally(failure -> unanswered(Causes.text(failure)));
     }
 
     private static boolean isKnown(Result result) {
