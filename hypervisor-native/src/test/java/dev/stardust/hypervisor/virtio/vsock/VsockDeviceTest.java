@@ -79,7 +79,8 @@ class VsockDeviceTest {
         }
         assertEquals(1, counted("connections.opened"));
         assertEquals(5, counted("to.guest.bytes"));
-        assertEquals(6, counted("from.guest.bytes"));
+        // The device counts the bytes after it has written them.
+        VsockGuest.awaitTrue("the bytes are counted", () -> counted("from.guest.bytes") == 6);
     }
 
     @Test
