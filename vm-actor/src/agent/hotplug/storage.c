@@ -22,7 +22,7 @@ static char *next_word(char **rest) {
     char *to = word;
     for (const char *from = word; *from != 0; to++) {
         bool escaped = *from == '\\' && strspn(from + 1, "01234567") >= 3;
-        *to = escaped ? (char)((from[1] - '0') << 6 | (from[2] - '0') << 3 | (from[3] - '0')) : *from;
+        *to = (char)(escaped ? (from[1] - '0') << 6 | (from[2] - '0') << 3 | (from[3] - '0') : *from);
         from += escaped ? 4 : 1;
     }
     *to = 0;
