@@ -5,7 +5,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.SplittableRandom;
 
-/** A guest program that fills its heap with incompressible garbage, creates a file and sleeps. Arguments: megabytes, file. */
+/**
+ * A guest program that fills its heap with incompressible garbage, creates a file and sleeps. Arguments: megabytes,
+ * file.
+ */
 final class Garbage {
     private static final int ARRAYS_PER_MB = 25;
     private static final int ARRAY_LONGS = 1_000_000 / ARRAYS_PER_MB / Long.BYTES;

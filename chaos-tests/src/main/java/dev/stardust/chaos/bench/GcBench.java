@@ -10,7 +10,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Measures how much memory {@code gc collect} returns from a JVM, and how much smaller a snapshot and a migration become. */
+/**
+ * Measures how much memory {@code gc collect} returns from a JVM, and how much smaller a snapshot and a migration
+ * become.
+ */
 final class GcBench {
     private static final int START_MS = 180_000;
     private static final int GARBAGE_MB = 300;

@@ -11,7 +11,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Builds root file systems with the host's managed runtimes, for the tests and the benchmark of guest garbage collection. */
+/**
+ * Builds root file systems with the host's managed runtimes, for the tests and the benchmark of guest garbage
+ * collection.
+ */
 public final class GcGuest {
     private static final int TIMEOUT_S = 180;
 
@@ -72,7 +75,10 @@ public final class GcGuest {
         return start("/jre/bin/java -Xmx600m " + options + " -cp /app " + Garbage.class.getName() + " " + megabytes);
     }
 
-    /** Returns a script that starts a command, and prints its pid once it has created the file that its last argument names. */
+    /**
+     * Returns a script that starts a command, and prints its pid once it has created the file that its last argument
+     * names.
+     */
     public static String start(String command) {
         return "setsid " + command
                 + " /tmp/ready-$$ >/tmp/log-$$ 2>&1 & until [ -e /tmp/ready-$$ ]; do kill -0 $! || { cat /tmp/log-$$; exit 1; }; sleep 0.5; done; echo $!";

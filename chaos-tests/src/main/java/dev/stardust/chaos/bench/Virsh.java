@@ -14,8 +14,8 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * Runs a domain named {@code peer} under libvirt, and measures save and restore of the test guest. It uses the driver embedded in virsh with a private
- * directory, so the host's libvirt is not affected.
+ * Runs a domain named {@code peer} under libvirt, and measures save and restore of the test guest. It uses the driver
+ * embedded in virsh with a private directory, so the host's libvirt is not affected.
  */
 final class Virsh implements AutoCloseable {
     private static final int LIMIT_MS = 120_000;

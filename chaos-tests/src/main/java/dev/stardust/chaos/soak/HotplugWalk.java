@@ -10,7 +10,8 @@ import java.util.Map;
 import java.util.Random;
 
 /**
- * Takes a Linux VM through a seeded random sequence of resizes, device changes, snapshots, restores and migrations. After each step, the guest verifies its hardware, its memory and its disks.
+ * Takes a Linux VM through a seeded random sequence of resizes, device changes, snapshots, restores and migrations.
+ * After each step, the guest verifies its hardware, its memory and its disks.
  *
  * <p>Internal: not part of the supported API.
  */

@@ -85,8 +85,8 @@ class QuickBootTest {
     }
 
     /**
-     * The files of two drivers are FIFOs, so loading them blocks until the image's ssh-keygen opens them alternately. The boot
-     * finishes only if both drivers and the setup of the root run concurrently.
+     * The files of two drivers are FIFOs, so loading them blocks until the image's ssh-keygen opens them alternately.
+     * The boot finishes only if both drivers and the setup of the root run concurrently.
      */
     @Test
     void parallelLoadsDriversConcurrentlyWithEachOtherAndWithTheSetup() throws Exception {

@@ -270,7 +270,8 @@ public final class MachineDisk implements Volume {
     }
 
     /**
-     * Rebases the disk onto the larger manifest of {@link DiskRebase#nextExtents}, while reads and writes continue. The result is that of {@link DiskRebase#onto}, also after a crash. The disk must not be frozen or tracked meanwhile.
+     * Rebases the disk onto the larger manifest of {@link DiskRebase#nextExtents}, while reads and writes continue. The
+     * result is that of {@link DiskRebase#onto}, also after a crash. The disk must not be frozen or tracked meanwhile.
      */
     public void grow() throws IOException {
         synchronized (maintenanceLock) {

@@ -4,7 +4,8 @@ import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import java.time.Duration;
 
 /**
- * Changes the hardware of a running machine that has a {@link MachineLayout}. Methods block, and throw {@link MachineException}. The caller makes one change at a time, and none during a snapshot or a migration.
+ * Changes the hardware of a running machine that has a {@link MachineLayout}. Methods block, and throw {@link
+ * MachineException}. The caller makes one change at a time, and none during a snapshot or a migration.
  *
  * <p>Internal: not part of the supported API.
  *
@@ -17,7 +18,8 @@ public interface Hotplug<P> {
     /**
      * Removes a vCPU that the guest has taken offline.
      *
-     * @return false if the guest did not eject the vCPU in time, or the hypervisor cannot remove vCPUs. The vCPU then stays present
+     * @return false if the guest did not eject the vCPU in time, or the hypervisor cannot remove vCPUs. The vCPU then
+     *     stays present
      */
     boolean removeCpu(int cpu, Duration timeout);
 
@@ -43,10 +45,12 @@ public interface Hotplug<P> {
     void addDevice(int slot, P device);
 
     /**
-     * Asks the guest to release a device, and detaches it. A disk's backend is flushed and belongs to the caller again. Any other device is closed.
+     * Asks the guest to release a device, and detaches it. A disk's backend is flushed and belongs to the caller again.
+     * Any other device is closed.
      *
      * @param device its key in {@link MachineLayout#slots}
-     * @return false if the guest did not release the device in time. It then stays attached: if the guest ejects it later, it is offered again
+     * @return false if the guest did not release the device in time. It then stays attached: if the guest ejects it
+     *     later, it is offered again
      */
     boolean remove(String device, Duration timeout);
 }

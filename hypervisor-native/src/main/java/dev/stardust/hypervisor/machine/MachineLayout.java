@@ -10,15 +10,19 @@ import java.util.stream.IntStream;
 import org.agrona.BitUtil;
 
 /**
- * The parts of a machine that can change while it runs, and their limits. A saved state loads only into a machine that was created with the layout at the time of the save.
+ * The parts of a machine that can change while it runs, and their limits. A saved state loads only into a machine that
+ * was created with the layout at the time of the save.
  *
  * <p>Internal: not part of the supported API.
  *
  * @param maxCpus the number of possible vCPUs, a multiple of the sockets
  * @param cpus the indexes of the present vCPUs, ascending. Each socket has a contiguous range of indexes
  * @param headroomMib the size of each NUMA node's virtio-mem region, a multiple of {@link #REGION_UNIT_MIB}; 0 for none
- * @param addedMib the memory that is requested from each node's region. Each socket is one node, and the boot RAM is on node 0
- * @param slots the slot of each hotpluggable device: a disk by its serial number, any other device by its name. The virtio-mem device of a node is present only if it is listed, as {@link #memoryDevice}. Other devices that are not listed are fixed
+ * @param addedMib the memory that is requested from each node's region. Each socket is one node, and the boot RAM is on
+ *     node 0
+ * @param slots the slot of each hotpluggable device: a disk by its serial number, any other device by its name. The
+ *     virtio-mem device of a node is present only if it is listed, as {@link #memoryDevice}. Other devices that are not
+ *     listed are fixed
  */
 public record MachineLayout(
         int maxCpus, List<Integer> cpus, int headroomMib, List<Integer> addedMib, Map<String, Integer> slots) {
@@ -80,7 +84,10 @@ public record MachineLayout(
         return cpu / coresPerSocket() * BitUtil.findNextPositivePowerOfTwo(coresPerSocket()) + cpu % coresPerSocket();
     }
 
-    /** Returns the size of all virtio-mem regions. They follow the boot RAM in its mapping, its file and its page numbers. */
+    /**
+     * Returns the size of all virtio-mem regions. They follow the boot RAM in its mapping, its file and its page
+     * numbers.
+     */
     public int totalHeadroomMib() {
         return headroomMib * sockets();
     }

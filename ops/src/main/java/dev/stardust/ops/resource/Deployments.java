@@ -191,8 +191,10 @@ public final class Deployments {
      * @param differences the fields that change, named as in deployment files
      * @param freshDisk whether the VM loses the data that it wrote to its disks
      * @param olderImage whether the VM keeps a disk from an image that the file no longer refers to
-     * @param needsRestart the reason for each field that cannot change live; missing unless the size or devices of a running Linux VM change
-     * @param drift the fields that differ from the file because of {@code update} or {@code device}; missing if there are none
+     * @param needsRestart the reason for each field that cannot change live; missing unless the size or devices of a
+     *     running Linux VM change
+     * @param drift the fields that differ from the file because of {@code update} or {@code device}; missing if there
+     *     are none
      */
     public record Change(
             String vm,

@@ -150,7 +150,8 @@ public final class Vms {
      * @param maxCpus its hotplug limit for vCPUs; missing for the default
      * @param maxMemoryMib its hotplug limit for memory; missing for the default
      * @param sockets the vCPUs and memory of each socket; missing if it has only one
-     * @param drift the fields that {@code update} or {@code device} changed since the last deploy; missing if there are none
+     * @param drift the fields that {@code update} or {@code device} changed since the last deploy; missing if there are
+     *     none
      */
     public record Details(
             @JsonUnwrapped Vm vm,

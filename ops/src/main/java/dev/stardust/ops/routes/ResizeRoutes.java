@@ -38,7 +38,10 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Handles the API requests that resize a VM or change its devices. It computes the new spec, and submits it to the scheduler. */
+/**
+ * Handles the API requests that resize a VM or change its devices. It computes the new spec, and submits it to the
+ * scheduler.
+ */
 final class ResizeRoutes {
     private static final int MAX_TIMEOUT_S = 3_600;
 

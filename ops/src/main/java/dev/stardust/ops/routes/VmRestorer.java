@@ -76,7 +76,9 @@ final class VmRestorer {
         });
     }
 
-    /** Returns the memory snapshot that was taken with a device snapshot and has the same state, or else the argument. */
+    /**
+     * Returns the memory snapshot that was taken with a device snapshot and has the same state, or else the argument.
+     */
     private static String withMemory(Picture picture, String name) {
         SnapshotEntry snapshot = SnapshotDesk.find(picture, name);
         if (snapshot.part() == null || snapshot.ran()) {

@@ -23,9 +23,11 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 
 /**
- * The hosts' verdicts on which changes of a deploy they can apply to running VMs. Internal: not part of the supported API.
+ * The hosts' verdicts on which changes of a deploy they can apply to running VMs. Internal: not part of the supported
+ * API.
  *
- * @param needsRestart by VM, the reason for each field that cannot change live. Lists only running Linux VMs whose size or devices change
+ * @param needsRestart by VM, the reason for each field that cannot change live. Lists only running Linux VMs whose size
+ *     or devices change
  */
 public record LiveChanges(Map<String, Map<String, String>> needsRestart) {
     public static final LiveChanges NONE = new LiveChanges(Map.of());
@@ -84,7 +86,10 @@ public record LiveChanges(Map<String, Map<String, String>> needsRestart) {
                                                 .isPresent())));
     }
 
-    /** Adds the reasons that the host cannot know. A VM that stops failing over because of a mount may stay in its fenced worker. */
+    /**
+     * Adds the reasons that the host cannot know. A VM that stops failing over because of a mount may stay in its
+     * fenced worker.
+     */
     static Map<String, String> reasons(Step step, Map<String, String> ofHost, boolean fenced) {
         Map<String, String> reasons = new TreeMap<>(ofHost);
         step.change().differences().stream()

@@ -31,7 +31,8 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /**
- * Sends a reserved {@link Resize} to the VM's host, and records the outcome in the VM's entry. While the outcome is unknown the reservation stays, and the leader repeats the request.
+ * Sends a reserved {@link Resize} to the VM's host, and records the outcome in the VM's entry. While the outcome is
+ * unknown the reservation stays, and the leader repeats the request.
  */
 final class ResizeExecutor {
     private static final Duration RETRY_DELAY = Duration.ofMillis(500);

@@ -377,7 +377,10 @@ final class RolloutExecutor {
             });
         }
 
-        /** After a live change, {@link HostActor.RunAs} only starts a VM that has stopped. A rollback that fails live restarts the VM. */
+        /**
+         * After a live change, {@link HostActor.RunAs} only starts a VM that has stopped. A rollback that fails live
+         * restarts the VM.
+         */
         private CompletionStage<VmReply> send(Picture picture, boolean moved) {
             VmEntry entry = picture.vms().get(step.vm());
             Supplier<CompletionStage<VmReply>> run = () -> ask(step, picture, told -> request(entry, moved, told));
@@ -477,7 +480,10 @@ final class RolloutExecutor {
         }
     }
 
-    /** Sends a request to the VM's host. Fails with {@link HostWatch.HostGone} as soon as that host goes down or restarts. */
+    /**
+     * Sends a request to the VM's host. Fails with {@link HostWatch.HostGone} as soon as that host goes down or
+     * restarts.
+     */
     private CompletionStage<VmReply> ask(
             Step step, Picture picture, Function<ActorRef<VmReply>, HostActor.Command> message) {
         String host = picture.placements().getOrDefault(step.vm(), step.place()).host();

@@ -26,7 +26,8 @@ public record GcRequest(String vm, String trigger, int timeoutS, ActorRef<Respon
     public record Response(VmReply reply, GcStats.Run run, GcReport report) implements ClusterMessage {}
 
     /**
-     * Collects a guest's garbage if its policy asks for that before an operation. The stage never fails, and completes within the policy's timeout.
+     * Collects a guest's garbage if its policy asks for that before an operation. The stage never fails, and completes
+     * within the policy's timeout.
      *
      * @param maxS the longest delay that the operation tolerates
      */
@@ -47,7 +48,10 @@ public record GcRequest(String vm, String trigger, int timeoutS, ActorRef<Respon
                 .handle((response, failure) -> null);
     }
 
-    /** Like {@link #before}, for an operation that saves the VM. {@code useful} is false if, for example, it saves no memory. */
+    /**
+     * Like {@link #before}, for an operation that saves the VM. {@code useful} is false if, for example, it saves no
+     * memory.
+     */
     public static CompletionStage<Void> beforeSave(
             String operation, HostDesk hosts, Picture picture, String vm, boolean useful) {
         return useful

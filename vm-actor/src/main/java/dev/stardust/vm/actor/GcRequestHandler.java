@@ -16,7 +16,10 @@ import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 
-/** Starts the garbage collections of a host's guests, on request and when they are idle. Runs on the thread of {@link HostActor}. */
+/**
+ * Starts the garbage collections of a host's guests, on request and when they are idle. Runs on the thread of {@link
+ * HostActor}.
+ */
 final class GcRequestHandler {
     private static final Duration IDLE_CHECK_INTERVAL = Duration.ofSeconds(5);
 

@@ -10,7 +10,10 @@ final class IdleDetector {
     private long startMs;
     private long startBusyMs;
 
-    /** Adds a sample, and returns whether the guest has been idle for {@code idleMs} and has worked since its last collection. */
+    /**
+     * Adds a sample, and returns whether the guest has been idle for {@code idleMs} and has worked since its last
+     * collection.
+     */
     synchronized boolean isDue(long nowMs, long busyMs, long idleMs) {
         long usedMs = busyMs - startBusyMs; // Negative after a reboot or restore.
         if (!measuring || usedMs < 0 || usedMs > idleMs * IDLE_PERCENT / 100) {

@@ -7,7 +7,8 @@ import java.util.Map;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * Asks a host to give a VM this spec without a restart. A stopped VM only records it. Repeating the request is safe, and continues an interrupted change.
+ * Asks a host to give a VM this spec without a restart. A stopped VM only records it. Repeating the request is safe,
+ * and continues an interrupted change.
  *
  * <p>Internal: not part of the supported API.
  *
@@ -20,7 +21,8 @@ public record Reconfigure(String vm, ResolvedSpec spec, int timeoutS, boolean dr
      * The outcome of a change.
      *
      * @param reply a failure is CONFLICT if the VM is busy or a restart is needed; nothing has changed then
-     * @param actual the requested spec with the vCPUs, memory, shape, disks, networks and mounts that the VM has now; null if unknown or if nothing was tried
+     * @param actual the requested spec with the vCPUs, memory, shape, disks, networks and mounts that the VM has now;
+     *     null if unknown or if nothing was tried
      * @param needsRestart for each field of the deployment file that cannot change live, the reason
      * @param steps the completed steps and remarks, for the user
      */

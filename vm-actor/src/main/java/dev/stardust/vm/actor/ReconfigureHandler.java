@@ -24,7 +24,8 @@ import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * Runs the hotplug changes of a host's VMs, one at a time for each VM, and keeps other operations away from a VM that is changing. Confined to the thread of {@link HostActor}, apart from the changes themselves.
+ * Runs the hotplug changes of a host's VMs, one at a time for each VM, and keeps other operations away from a VM that
+ * is changing. Confined to the thread of {@link HostActor}, apart from the changes themselves.
  */
 final class ReconfigureHandler {
     private static final Duration BALLOON_TIMEOUT = Duration.ofSeconds(30);
@@ -56,7 +57,10 @@ final class ReconfigureHandler {
         this.self = self;
     }
 
-    /** Returns whether the request concerns a VM that is changing, and was postponed or refused. A stop passes, and makes the change fail. */
+    /**
+     * Returns whether the request concerns a VM that is changing, and was postponed or refused. A stop passes, and
+     * makes the change fail.
+     */
     boolean intercepts(HostActor.Command request) {
         if (request instanceof HostActor.SaveBase m) {
             return defers(m.vm(), m);

@@ -63,7 +63,10 @@ public final class GuestHotplug {
         return run(SET_ONLINE_CPUS, fields, "change its vCPUs");
     }
 
-    /** Loads a driver and probes new devices. On Stardust's VMM, a virtio-mem device or a balloon in a reused slot appears only through this request. With {@code MEMORY}, new memory goes online as removable. */
+    /**
+     * Loads a driver and probes new devices. On Stardust's VMM, a virtio-mem device or a balloon in a reused slot
+     * appears only through this request. With {@code MEMORY}, new memory goes online as removable.
+     */
     public CompletionStage<Void> prepare(Driver driver) {
         return run(LOAD_DRIVER, named(driver.module), "load the driver " + driver.module);
     }

@@ -9,7 +9,10 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 
-/** Pure functions that change the vCPUs, memory and hotplug limits in a VM's spec. Internal: not part of the supported API. */
+/**
+ * Pure functions that change the vCPUs, memory and hotplug limits in a VM's spec. Internal: not part of the supported
+ * API.
+ */
 public final class SizeEdits {
     private SizeEdits() {}
 
@@ -41,7 +44,8 @@ public final class SizeEdits {
     /**
      * Returns the VM with that much memory in total.
      *
-     * @param node the NUMA node that gains or loses the difference; null to grow node 0, or to shrink the last nodes first
+     * @param node the NUMA node that gains or loses the difference; null to grow node 0, or to shrink the last nodes
+     *     first
      */
     public static ResolvedSpec withMemory(ResolvedSpec vm, int memoryMib, Integer node) {
         Shape shape = vm.extras().shape();

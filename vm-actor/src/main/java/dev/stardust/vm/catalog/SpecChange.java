@@ -151,7 +151,8 @@ public final class SpecChange {
     }
 
     /**
-     * Returns {@code vm} on these disks, with the vCPUs, memory, shape, networks and mounts of {@code other}. The result boots, because saved memory fits only the machine that it was saved from.
+     * Returns {@code vm} on these disks, with the vCPUs, memory, shape, networks and mounts of {@code other}. The
+     * result boots, because saved memory fits only the machine that it was saved from.
      */
     public static ResolvedSpec withResourcesOf(ResolvedSpec vm, ResolvedSpec other, List<ResolvedSpec.Disk> disks) {
         List<VolumeMount> volumes = other.extras().volumes().stream()
@@ -180,7 +181,10 @@ public final class SpecChange {
                         .withHardware(null));
     }
 
-    /** Returns an earlier state of a VM with the resources that the VM has {@code now}. The disks that it had then keep their content and size. */
+    /**
+     * Returns an earlier state of a VM with the resources that the VM has {@code now}. The disks that it had then keep
+     * their content and size.
+     */
     public static ResolvedSpec withResourcesOf(ResolvedSpec earlier, ResolvedSpec now) {
         List<ResolvedSpec.Disk> disks = new ArrayList<>(now.disks());
         for (int i = 0; i < Math.min(disks.size(), earlier.disks().size()); i++) {

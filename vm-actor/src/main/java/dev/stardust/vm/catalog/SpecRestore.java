@@ -34,7 +34,10 @@ final class SpecRestore {
         return saved.disks().stream().map(disk -> disk.now(disk.manifest())).toList();
     }
 
-    /** Returns a saved state for {@code vm} to resume. The state of another VM resumes as a copy, with the addresses of {@code vm}. */
+    /**
+     * Returns a saved state for {@code vm} to resume. The state of another VM resumes as a copy, with the addresses of
+     * {@code vm}.
+     */
     static ResolvedSpec into(ResolvedSpec vm, ResolvedSpec saved) {
         if (saved.isSameVm(vm)) {
             return saved;

@@ -329,7 +329,9 @@ public record VmEntry(
                 spec, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, revision, fields);
     }
 
-    /** Returns this entry after a live change of {@code before}, with its snapshots if a failover can still use them. */
+    /**
+     * Returns this entry after a live change of {@code before}, with its snapshots if a failover can still use them.
+     */
     public VmEntry succeeding(VmEntry before) {
         return at(SpecChange.outdatesSnapshots(before.spec, spec) ? null : before.at);
     }

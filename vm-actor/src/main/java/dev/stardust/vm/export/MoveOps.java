@@ -24,7 +24,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /**
- * The worker operations that move a running VM to another worker of the same host. They exchange files in a directory, which the node passes from the old worker to the new one.
+ * The worker operations that move a running VM to another worker of the same host. They exchange files in a directory,
+ * which the node passes from the old worker to the new one.
  *
  * <p>Internal: not part of the supported API.
  */

@@ -41,7 +41,10 @@ public record GuestAddresses(List<String> macs, String address, Map<String, Stri
         this(macs, address, Map.of());
     }
 
-    /** Returns how many user networks precede that of an interface. A VM without hotplug has the same addresses on all of them. */
+    /**
+     * Returns how many user networks precede that of an interface. A VM without hotplug has the same addresses on all
+     * of them.
+     */
     public static int userSubnet(ResolvedSpec spec, int index) {
         return spec.extras().hardware() == null
                 ? 0

@@ -13,7 +13,9 @@ import java.util.concurrent.CompletionStage;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Activates what a guest does not set up while it boots: memory on further NUMA nodes, and further network interfaces. */
+/**
+ * Activates what a guest does not set up while it boots: memory on further NUMA nodes, and further network interfaces.
+ */
 final class GuestDevices {
     private static final Logger LOG = LoggerFactory.getLogger(GuestDevices.class);
     private static final Duration TIMEOUT = Duration.ofSeconds(30);

@@ -10,7 +10,8 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * Holds the spec that a VM has after the hotplug step in progress. A node that is killed between the worker's change and the VM's record finds the result here.
+ * Holds the spec that a VM has after the hotplug step in progress. A node that is killed between the worker's change
+ * and the VM's record finds the result here.
  *
  * @param records the directory of the host's VM records
  */

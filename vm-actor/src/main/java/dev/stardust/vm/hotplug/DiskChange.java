@@ -11,7 +11,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** Adds, grows and removes the disks of a running VM. A detached disk stays open, so that snapshots and migrations include it. */
+/**
+ * Adds, grows and removes the disks of a running VM. A detached disk stays open, so that snapshots and migrations
+ * include it.
+ */
 record DiskChange(LiveVm vm) {
     void removeSurplus(ResolvedSpec wanted) {
         for (int i = vm.spec().disks().size() - 1; i > 0; i--) {

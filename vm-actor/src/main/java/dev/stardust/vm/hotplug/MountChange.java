@@ -14,7 +14,10 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Adds and removes the volumes and host directories of a running VM. Directories leave first and arrive last, because a VM with one cannot move to another worker. */
+/**
+ * Adds and removes the volumes and host directories of a running VM. Directories leave first and arrive last, because a
+ * VM with one cannot move to another worker.
+ */
 record MountChange(LiveVm vm) {
     void removeSurplus(ResolvedSpec wanted) {
         Extras has = vm.spec().extras();
@@ -38,7 +41,9 @@ record MountChange(LiveVm vm) {
                 .forEach(folder -> LiveVm.step("attach host directory " + folder.folder(), () -> add(folder)));
     }
 
-    /** Returns the mounts that are not among {@code excluded}, regardless of the size and the origin of their content. */
+    /**
+     * Returns the mounts that are not among {@code excluded}, regardless of the size and the origin of their content.
+     */
     static List<VolumeMount> without(List<VolumeMount> all, List<VolumeMount> excluded) {
         return all.stream()
                 .filter(mount -> excluded.stream().noneMatch(other -> mount.asWanted()

@@ -13,8 +13,8 @@ import java.util.List;
  */
 final class DeviceOptions {
     /**
-     * The bus of all hotpluggable devices. One bridge with ACPI hotplug boots faster than a PCIe root port per slot, and
-     * avoids the delays of native hotplug.
+     * The bus of all hotpluggable devices. One bridge with ACPI hotplug boots faster than a PCIe root port per slot,
+     * and avoids the delays of native hotplug.
      */
     static final String BRIDGE = "pci-bridge,id=slots,addr=1e,chassis_nr=1,shpc=off,mem-reserve=2M,pref32-reserve=2M";
 

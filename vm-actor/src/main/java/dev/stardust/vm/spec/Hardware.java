@@ -7,7 +7,8 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The machine that a host built when a VM booted, with the changes since. It travels with the VM's memory through snapshots and migrations, and the next boot replaces it.
+ * The machine that a host built when a VM booted, with the changes since. It travels with the VM's memory through
+ * snapshots and migrations, and the next boot replaces it.
  *
  * <p>Internal: not part of the supported API.
  *

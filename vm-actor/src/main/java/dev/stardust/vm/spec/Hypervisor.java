@@ -20,7 +20,10 @@ public enum Hypervisor {
         return name().toLowerCase(Locale.ROOT);
     }
 
-    /** Returns the driver. {@link #AUTO} counts as QEMU, which runs on every host. Internal: not part of the supported API. */
+    /**
+     * Returns the driver. {@link #AUTO} counts as QEMU, which runs on every host. Internal: not part of the supported
+     * API.
+     */
     public Driver driver() {
         return this == KVM ? KvmDriver.INSTANCE : QemuDriver.INSTANCE;
     }

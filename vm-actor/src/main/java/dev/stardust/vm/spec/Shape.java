@@ -16,7 +16,8 @@ import java.util.stream.Stream;
  * @param sockets the number of CPU sockets, each of which is a NUMA node
  * @param socketCpus the vCPUs of each socket; empty to distribute them evenly
  * @param nodeMemoryMib the memory of each NUMA node; empty to put all memory on node 0
- * @param detached the disks and network interfaces that the guest does not see. They keep their positions in the spec, so that the later ones keep their names
+ * @param detached the disks and network interfaces that the guest does not see. They keep their positions in the spec,
+ *     so that the later ones keep their names
  */
 public record Shape(
         int maxCpus,

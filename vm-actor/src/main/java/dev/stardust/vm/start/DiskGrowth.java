@@ -16,7 +16,8 @@ import java.util.Objects;
 import java.util.concurrent.CompletionException;
 
 /**
- * Grows the disks of running VMs. The worker copies the blocks that differ from the larger manifest into a new layer, so a disk ends up as after a growth at boot. Methods block.
+ * Grows the disks of running VMs. The worker copies the blocks that differ from the larger manifest into a new layer,
+ * so a disk ends up as after a growth at boot. Methods block.
  *
  * <p>Internal: not part of the supported API.
  */
@@ -30,7 +31,9 @@ public final class DiskGrowth {
     }
 
     /**
-     * Grows a disk unless it has grown already, and returns its size in bytes. The caller excludes snapshots and migrations, and then records the disk with this manifest and without {@link ResolvedSpec.Disk#wanted}. After a failure, the disk is unchanged.
+     * Grows a disk unless it has grown already, and returns its size in bytes. The caller excludes snapshots and
+     * migrations, and then records the disk with this manifest and without {@link ResolvedSpec.Disk#wanted}. After a
+     * failure, the disk is unchanged.
      */
     public long grow(ResolvedSpec vm, int disk, String largerManifest, RemoteMachine machine) throws IOException {
         String failed = "cannot grow disk " + disk + " of VM " + vm.name() + ": ";

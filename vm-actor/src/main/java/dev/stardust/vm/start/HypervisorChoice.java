@@ -79,7 +79,10 @@ public record HypervisorChoice(KvmSupport kvm, QemuSupport qemu) {
         return choose(spec) == Hypervisor.QEMU ? qemu.accelerator() : null;
     }
 
-    /** Names the machine that a guest sees. Unless it is emulated, that includes the host's CPU with the features that the host's kernel exposes. */
+    /**
+     * Names the machine that a guest sees. Unless it is emulated, that includes the host's CPU with the features that
+     * the host's kernel exposes.
+     */
     String machine(ResolvedSpec spec) throws IOException {
         // Boots cached under the name "kvm" saw an invariant TSC, and are not reused.
         String type = accelerator(spec) == null ? "kvm-2" : qemu.machine();

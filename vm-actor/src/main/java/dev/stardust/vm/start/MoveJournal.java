@@ -14,7 +14,9 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 
 /**
- * The files of a move between workers, which no worker can reach. While they include the device state, the guest has not run since that state was saved, and a new machine may continue from it. The saved files are not synced, so they are valid only until the host reboots.
+ * The files of a move between workers, which no worker can reach. While they include the device state, the guest has
+ * not run since that state was saved, and a new machine may continue from it. The saved files are not synced, so they
+ * are valid only until the host reboots.
  */
 record MoveJournal(Path directory) {
     private static final String KIND = "worker-move";

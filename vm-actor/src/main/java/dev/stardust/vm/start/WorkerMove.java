@@ -38,7 +38,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Moves a running VM to a new dedicated worker, because the confinement of a process cannot change. The old worker saves the machine to a {@link MoveJournal} and releases its disks, taps and sockets. The new worker then continues from the journal. Methods block.
+ * Moves a running VM to a new dedicated worker, because the confinement of a process cannot change. The old worker
+ * saves the machine to a {@link MoveJournal} and releases its disks, taps and sockets. The new worker then continues
+ * from the journal. Methods block.
  *
  * <p>Internal: not part of the supported API.
  */
@@ -67,7 +69,10 @@ public final class WorkerMove {
         this.persistent = persistent;
     }
 
-    /** Returns whether the VM's worker lacks access or shareable RAM that {@code next} needs, or can access another volume. */
+    /**
+     * Returns whether the VM's worker lacks access or shareable RAM that {@code next} needs, or can access another
+     * volume.
+     */
     public boolean isNeeded(CreateMachine now, CreateMachine next) throws IOException {
         RemoteMachine machine = running(now.vm());
         return !WorkerAccess.granted(machine, now).fits(WorkerAccess.of(next))
@@ -78,7 +83,8 @@ public final class WorkerMove {
     }
 
     /**
-     * Continues the VM with the hardware of {@code now} and shareable RAM, in a worker that is confined for {@code now} and {@code next}. The caller excludes snapshots and migrations.
+     * Continues the VM with the hardware of {@code now} and shareable RAM, in a worker that is confined for {@code now}
+     * and {@code next}. The caller excludes snapshots and migrations.
      *
      * @return the same proxy as before, which now refers to the new worker
      */

@@ -27,7 +27,8 @@ import java.util.stream.IntStream;
  * @param tag opaque text that the worker keeps and reports to a restarted node, such as the VM's role in a
  *     migration
  * @param persistent its persistent memory, or null
- * @param layout its hotplug state, or null. {@code memoryMib} and {@code cpus} are the values at boot, and a disk without a slot is opened but not attached
+ * @param layout its hotplug state, or null. {@code memoryMib} and {@code cpus} are the values at boot, and a disk
+ *     without a slot is opened but not attached
  */
 public record CreateMachine(
         String vm,

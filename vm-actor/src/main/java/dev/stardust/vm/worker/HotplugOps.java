@@ -25,7 +25,9 @@ public final class HotplugOps {
 
     private HotplugOps() {}
 
-    /** The hardware after a change. At most one vCPU or slot may differ, so that the change either happens or does not. */
+    /**
+     * The hardware after a change. At most one vCPU or slot may differ, so that the change either happens or does not.
+     */
     public record Change(List<DiskFiles> disks, Devices devices, MachineLayout layout, long timeoutMs) {}
 
     /**

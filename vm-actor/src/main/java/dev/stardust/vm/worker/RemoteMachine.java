@@ -16,8 +16,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The node's proxy for a machine in a worker process. It stays valid across reconnections and moves, and every call fails once
- * the worker is dead. Stages complete on the connection's thread, so callbacks must be short.
+ * The node's proxy for a machine in a worker process. It stays valid across reconnections and moves, and every call
+ * fails once the worker is dead. Stages complete on the connection's thread, so callbacks must be short.
  */
 public final class RemoteMachine implements Machine {
     private final Workers workers;
