@@ -1,5 +1,6 @@
 package dev.stardust.vm.guest;
 
+import java.util.Map;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -54,7 +55,7 @@ final class GuestAddressesTest {
         GuestAddresses ofHost = new GuestAddresses(List.of("02:00:00:00:00:08"), GuestAddresses.DHCP);
         assertEquals(
                 new GuestAddresses(
-                        List.of(GuestAddresses.userMac(spec, 0), "02:00:00:00:00:08"), GuestAddresses.QEMU_ADDRESS),
+                        List.of(GuestAddresses.userMac(spec, 0), "02:00:00:00:00:08"), GuestAddresses.QEMU_ADDRESS, Map.of("02:00:00:00:00:08", GuestAddresses.DHCP)),
                 ofHost.withUserNetworks(spec));
         assertEquals(
                 List.of(GuestAddresses.userMac(spec, 0)),
