@@ -190,8 +190,7 @@ final class ReconfigureHandler {
                     .accept(
                             conflict(
                                     name,
-                                    "VM " + name
-                                            + " has no balloon, and was started without hotplug: restart it, or create it with --balloon"));
+                                    "it has no balloon, and booted without hotplug. Run 'stardust restart " + name + "', or create it with --balloon"));
         } else {
             LiveVm live = live(vm, BALLOON_TIMEOUT);
             run(

@@ -51,7 +51,7 @@ public final class RestartReasons {
         SpecChange.differences(current, withLiveFieldsOf(current, wanted)).forEach(field -> reasons.put(field, FIXED));
         if (hardware == null) {
             String why = BootHardware.isPossible(has)
-                    ? "the VM was started by or beside an older version of Stardust, and needs one restart to support hotplug"
+                    ? "the VM booted while a host ran an older version of Stardust, and needs one restart to support hotplug"
                     : "hotplug needs a Linux host, and a guest that boots from a Linux image";
             SpecChange.differences(current, wanted).forEach(field -> reasons.putIfAbsent(field, why));
             return;
