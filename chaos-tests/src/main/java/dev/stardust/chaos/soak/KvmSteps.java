@@ -1,12 +1,12 @@
 package dev.stardust.chaos.soak;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import static dev.stardust.chaos.ToolException.require;
 import static dev.stardust.chaos.soak.KvmCluster.FIRST;
 import static dev.stardust.chaos.soak.KvmCluster.LIMIT;
 import static dev.stardust.chaos.soak.KvmCluster.SECOND;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chaos.linux.Pty;
 import dev.stardust.ops.launch.Installation;
 import java.io.IOException;
@@ -129,13 +129,22 @@ final class KvmSteps {
 
     private static void hotplug(KvmCluster cluster) throws IOException, InterruptedException {
         cluster.run(HotplugWalk.RUN);
-        HotplugWalk walk = new HotplugWalk((line, more) -> { if (line.startsWith("migrate")) { cluster.addSecondNode(); } return cluster.cli(line, more); }, 1);
+        HotplugWalk walk = new HotplugWalk(
+                (line, more) -> {
+                    if (line.startsWith("migrate")) {
+                        cluster.addSecondNode();
+                    }
+                    return cluster.cli(line, more);
+                },
+                1);
         walk.take(HotplugWalk.Step.GROW, HotplugWalk.Step.DISK, HotplugWalk.Step.NETWORK);
         walk.round();
         requireConfinedOnKvm(cluster, "walker");
-cluster.exec("walker", "dd if=/dev/zero of=/root/cached bs=1M count=32; sync");
-JsonNode collection = new ObjectMapper().readTree(cluster.cli("gc collect -o json walker")).path("collection");
-require(collection.path("reclaimedBytes").asLong() > 0, "the collection reclaimed nothing: " + collection);
+        cluster.exec("walker", "dd if=/dev/zero of=/root/cached bs=1M count=32; sync");
+        JsonNode collection = new ObjectMapper()
+                .readTree(cluster.cli("gc collect -o json walker"))
+                .path("collection");
+        require(collection.path("reclaimedBytes").asLong() > 0, "the collection reclaimed nothing: " + collection);
     }
 
     /** Each change is made after a save, so only the dirty log can carry it further. */

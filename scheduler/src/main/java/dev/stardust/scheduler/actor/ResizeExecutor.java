@@ -127,7 +127,11 @@ final class ResizeExecutor {
             if (picture.stateOf(host) != HostState.ALIVE) {
                 throw unfinished("its host " + picture.hostName(host) + " is down");
             }
-            return askIfReachable(picture, resize.wanted().spec()).thenCompose(result -> { if (isKnown(result)) { return finish(result, List.of()); } return System.nanoTime() < deadlineNs
+            return askIfReachable(picture, resize.wanted().spec()).thenCompose(result -> {
+                if (isKnown(result)) {
+                    return finish(result, List.of());
+                }
+                return System.nanoTime() < deadlineNs
                         ? Hosts.later(RETRY_DELAY, () -> repeatUntil(deadlineNs))
                         : revert(result);
             });
@@ -151,13 +155,18 @@ final class ResizeExecutor {
     }
 
     /** A restarted node holds its lease before it receives messages, and a lost request would wait for minutes. */
-private CompletionStage<Result> askIfReachable(Picture picture, ResolvedSpec spec) {
-return hosts.look(picture.placed(vm).host(), vm).thenCompose(view -> view.isPresent() ? ask(picture, spec) : CompletableFuture.completedStage(unanswered("its host does not respond")));
-}
+    private CompletionStage<Result> askIfReachable(Picture picture, ResolvedSpec spec) {
+        return hosts.look(picture.placed(vm).host(), vm)
+                .thenCompose(view -> view.isPresent()
+                        ? ask(picture, spec)
+                        : CompletableFuture.completedStage(unanswered("its host does not respond")));
+    }
 
-private Result unanswered(String why) { return new Result(VmReply.failed(vm, ErrorCode.TIMEOUT, why), null, Map.of(), List.of()); }
+    private Result unanswered(String why) {
+        return new Result(VmReply.failed(vm, ErrorCode.TIMEOUT, why), null, Map.of(), List.of());
+    }
 
-private CompletionStage<Result> ask(Picture picture, ResolvedSpec spec) {
+    private CompletionStage<Result> ask(Picture picture, ResolvedSpec spec) {
         return send(catalog, hosts, picture, spec, resize.timeoutS())
                 .exceptionally(failure -> unanswered(Causes.text(failure)));
     }

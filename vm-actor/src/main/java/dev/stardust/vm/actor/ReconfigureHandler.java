@@ -187,10 +187,10 @@ final class ReconfigureHandler {
             request.reply().accept(VmReply.done(name));
         } else if (extras.hardware() == null) {
             request.reply()
-                    .accept(
-                            conflict(
-                                    name,
-                                    "it has no balloon, and booted without hotplug. Run 'stardust restart " + name + "', or create it with --balloon"));
+                    .accept(conflict(
+                            name,
+                            "it has no balloon, and booted without hotplug. Run 'stardust restart " + name
+                                    + "', or create it with --balloon"));
         } else {
             LiveVm live = live(vm, BALLOON_TIMEOUT);
             run(

@@ -1,6 +1,5 @@
 package dev.stardust.vm.guest;
 
-import java.util.Map;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -11,6 +10,7 @@ import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
@@ -55,7 +55,9 @@ final class GuestAddressesTest {
         GuestAddresses ofHost = new GuestAddresses(List.of("02:00:00:00:00:08"), GuestAddresses.DHCP);
         assertEquals(
                 new GuestAddresses(
-                        List.of(GuestAddresses.userMac(spec, 0), "02:00:00:00:00:08"), GuestAddresses.QEMU_ADDRESS, Map.of("02:00:00:00:00:08", GuestAddresses.DHCP)),
+                        List.of(GuestAddresses.userMac(spec, 0), "02:00:00:00:00:08"),
+                        GuestAddresses.QEMU_ADDRESS,
+                        Map.of("02:00:00:00:00:08", GuestAddresses.DHCP)),
                 ofHost.withUserNetworks(spec));
         assertEquals(
                 List.of(GuestAddresses.userMac(spec, 0)),
