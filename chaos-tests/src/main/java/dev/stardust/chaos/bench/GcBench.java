@@ -38,6 +38,7 @@ final class GcBench {
     }
 
     ReportTable measure() throws IOException {
+        run("image build busybox"); // Imports the default kernel.
         run("image import --boot --name jvm " + GcGuest.withJvm(directory.resolve("root")));
         ReportTable table = new ReportTable(
                 "JVM with " + GARBAGE_MB + " MB of garbage; goal: 200 MB less",
