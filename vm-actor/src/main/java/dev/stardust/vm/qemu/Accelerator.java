@@ -11,7 +11,9 @@ public enum Accelerator {
     /** The Windows Hypervisor Platform, with interrupt controllers emulated by QEMU. */
     WHPX("whpx,kernel-irqchip=off", 4);
 
-    private static final int LEAST_TRANSLATION_MIB = 16;
+    /** A restored Linux guest translates 18 MiB for its first command. A flush in between doubles that time. */
+    private static final int LEAST_TRANSLATION_MIB = 32;
+
     private static final int MOST_TRANSLATION_MIB = 128;
 
     private final String option;

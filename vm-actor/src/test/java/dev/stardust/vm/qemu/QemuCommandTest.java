@@ -65,7 +65,7 @@ class QemuCommandTest {
                 List.of("on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny"),
                 of(words, "-sandbox"));
         assertTrue(words.containsAll(List.of("-S", "-no-reboot", "-nodefaults", "-no-user-config")), words::toString);
-        assertEquals(List.of("tcg,thread=multi,tb-size=16"), of(words, "-accel"));
+        assertEquals(List.of("tcg,thread=multi,tb-size=32"), of(words, "-accel"));
         assertEquals(List.of("64M"), of(words, "-m"));
         assertFalse(words.contains("-incoming"), words::toString);
     }
