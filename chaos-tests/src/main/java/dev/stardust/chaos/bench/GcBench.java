@@ -48,7 +48,7 @@ final class GcBench {
                 "migration, MB");
         // The first VM caches its boot. Its snapshot also stores the kernel's pages, which then count for no other VM.
         boot("model", true);
-        run("exec model true");
+        run("exec model sh -c :");
         run("snapshot create model");
         run("rm --force model");
         boot("cold", false);

@@ -53,6 +53,7 @@ public final class ApiClient {
     private final SSLSocketFactory sockets;
     private final Proxies proxies;
     private final Consumer<String> warnings;
+private final CliContext command = CliContext.current();
 
     /** Set once the node has sent a binary response, which shows that it also accepts binary requests. */
     private volatile boolean takesPlain;
@@ -204,7 +205,8 @@ public final class ApiClient {
 
     /** Sends one request. Returns the response body and, for a binary response, the JSON fields from its header. */
     private PlainBytes request(String method, String path, byte[] body, Map<String, String> headers) {
-        try {
+        command.launcher().ifPresent(LauncherConnection::ping); // A killed or suspended command sends nothing.
+try {
             URI url = URI.create((sockets == null ? "http://" : "https://") + address + "/v1" + path);
             HttpURLConnection http = proxies.connect(url, request -> configure(request, method, body, headers));
             if (body != null) {

@@ -1,5 +1,7 @@
 package dev.stardust.ops.cli;
 
+import java.io.PrintStream;
+import me.tongfei.progressbar.ConsoleProgressBarConsumer;
 import me.tongfei.progressbar.ProgressBar;
 import me.tongfei.progressbar.ProgressBarBuilder;
 import me.tongfei.progressbar.ProgressBarStyle;
@@ -24,12 +26,17 @@ final class ByteProgress implements AutoCloseable {
             return;
         }
         if (bar == null) {
-            bar = new ProgressBarBuilder()
+            ProgressBarBuilder builder = new ProgressBarBuilder()
                     .setTaskName(label)
                     .setInitialMax(totalBytes > 0 ? totalBytes : -1)
                     .setUnit(" MiB", 1 << 20)
                     .setStyle(ProgressBarStyle.ASCII)
-                    .build();
+                    ;
+if (!CliContext.current().ownsProcess()) {
+PrintStream err = CliContext.current().err();
+builder.setConsumer(new ConsoleProgressBarConsumer(err));
+}
+bar = builder.build();
         }
         bar.stepTo(doneBytes);
     }

@@ -64,7 +64,8 @@ final class ImagePull {
                             + (sought.hint().isEmpty() ? ". Pull" : sought.hint() + " Otherwise, pull")
                             + " it with 'stardust pull " + sought.reference() + "'");
         }
-        err.println(
+        CliContext.current().requirePlainJvm(); // A credential helper may use the terminal.
+err.println(
                 "stardust: image " + sought.reference() + " is not in the cluster yet; pulling it as " + sought.name());
         err.flush();
         byNode(client, sought, sought.name(), false, Map.of());

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 
@@ -10,7 +11,9 @@ final class Interruption {
     /** Returns the result of {@code waiting}. Prints {@code words} if the process is terminated while it waits. */
     static <T> T noting(String words, Supplier<T> waiting) {
         if (!CliContext.current().ownsProcess()) {
-            return waiting.get();
+Optional<LauncherConnection> launcher = CliContext.current().launcher();
+launcher.ifPresent(it -> it.setNote("stardust: " + words + "\n"));
+try { return waiting.get(); } finally { launcher.ifPresent(it -> it.setNote("")); }
         }
         AtomicBoolean waits = new AtomicBoolean(true);
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {

@@ -40,10 +40,17 @@ public final class Main {
 
     /** Runs one command and exits: 2 for a usage error, 3 not found, 4 conflict, 5 timeout, 6 refused. */
     public static void main(String[] typed) {
-        // Stop picocli from searching every jar for Groovy and from loading unused converters.
+        configureParser();
+int code = runTyped(typed);
+ResidentStarter.after(typed);
+System.exit(code);
+}
+
+static void configureParser() {
+// Stop picocli from searching every jar for Groovy and from loading unused converters.
         System.setProperty("picocli.disable.closures", "true");
         System.setProperty("picocli.converters.excludes", "java.sql.*,java.time.*");
-        System.exit(runTyped(typed));
+        
     }
 
     /** Runs this process's command line, including short forms such as {@code pull}, and returns the exit code. */
@@ -62,7 +69,7 @@ public final class Main {
         return context.run(() -> run(ShortForms.spelledOut(typed)));
     }
 
-    private static boolean worksOnStore(String... args) {
+    static boolean worksOnStore(String... args) {
         return args.length > 0
                 && WITH_STORES.contains(args[0])
                 && (CliContext.current().variable("STARDUST_STORE") != null

@@ -20,7 +20,7 @@ final class PlanCommand extends ResultCommand<Plan> {
     @Mixin
     private FileOptions options;
 
-    @Parameters(paramLabel = "FILE", description = "Deployment file, or - for standard input.")
+    @Parameters(paramLabel = "FILE", converter = TextFiles.AsTyped.class, description = "Deployment file, or - for standard input.")
     private Path file;
 
     @Override

@@ -23,7 +23,8 @@ final class RawTerminal implements AutoCloseable {
     }
 
     static RawTerminal enter() throws IOException {
-        return new RawTerminal(TerminalBuilder.builder().system(true).build());
+        CliContext.current().requirePlainJvm();
+return new RawTerminal(TerminalBuilder.builder().system(true).build());
     }
 
     /** Turns off signal keys such as Ctrl-C, and all output processing. */

@@ -281,7 +281,8 @@ final class RunCommand implements Callable<Integer> {
         ApiClient client = node.client();
         String cd = null;
         if (iso != null) {
-            cd = IsoImport.ensure(client, iso);
+            CliContext.current().requirePlainJvm();
+cd = IsoImport.ensure(client, iso);
             name = name != null ? name : IsoImport.nameOf(iso);
             memory = memory != null ? memory : ISO_MEMORY;
         }
@@ -312,6 +313,7 @@ final class RunCommand implements Callable<Integer> {
     }
 
     private int runBundle() throws IOException {
+CliContext.current().requirePlainJvm();
         if (kernel != null
                 || initrd != null
                 || base != null

@@ -20,8 +20,7 @@ final class Terminal {
 
     /** True when a descriptor of this process is a terminal. */
     static boolean isTerminal(int fd) {
-        if (!CliContext.current().ownsProcess()) {
-            return false;
+        if (!CliContext.current().ownsProcess()) { return CliContext.current().launcher().filter(launcher -> launcher.isTerminal(fd)).isPresent();
         }
         try {
             if (!HostSystem.IS_LINUX) {

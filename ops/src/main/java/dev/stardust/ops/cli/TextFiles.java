@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import picocli.CommandLine.ITypeConverter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
@@ -14,12 +15,17 @@ final class TextFiles {
 
     private TextFiles() {}
 
+/** Leaves a relative path for {@link #read} to resolve, so that messages show it as the user typed it. */
+static final class AsTyped implements ITypeConverter<Path> {
+@Override public Path convert(String typed) { return Path.of(typed); }
+}
+
     /** Reads a file, or standard input for {@code -}. */
     static String read(Path file) {
         try {
             return decode(
                     file,
-                    file.toString().equals("-") ? CliContext.current().in().readAllBytes() : Files.readAllBytes(file));
+                    file.toString().equals("-") ? CliContext.current().in().readAllBytes() : Files.readAllBytes(CliContext.current().path(file.toString())));
         } catch (IOException e) {
             throw new CliException(CliException.NOT_FOUND, "cannot read " + file + ": check the path");
         }
