@@ -21,7 +21,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
 @Command(
         name = "stardust",
         mixinStandardHelpOptions = true,
-        version = "stardust 0.1.0",
+        versionProvider = VersionProvider.class,
         description = "Run small VMs across many Linux hosts as if they were one machine.",
         footer = "stardust help run")
 public final class Main {

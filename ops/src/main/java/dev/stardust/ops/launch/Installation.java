@@ -31,9 +31,9 @@ public final class Installation {
         return Path.of(System.getProperty(HOME, ".")).normalize();
     }
 
-    /** The class path of the installed program; this process's own when it is not installed. */
+    /** Returns the class path that the build of a checkout recorded, otherwise this process's own. */
     public static String classPath() {
-        Path file = target().resolve("classpath");
+        Path file = programDirectory().resolve("classpath");
         try {
             return System.getProperty(HOME) != null && Files.exists(file)
                     ? Files.readString(file).strip()
@@ -90,12 +90,13 @@ public final class Installation {
         return home == null ? List.of() : List.of("-D" + HOME + "=" + home);
     }
 
-    private static Path target() {
-        return home().resolve("ops").resolve("target");
+    /** Returns the directory with {@code bin}, {@code lib} and {@code archives}. A package has them in its home. */
+    static Path programDirectory() {
+        return Files.exists(home().resolve("libexec/stardust-jvm")) ? home() : home().resolve("ops/target");
     }
 
     private static Path archives() {
-        return target().resolve("archives");
+        return programDirectory().resolve("archives");
     }
 
     private static Path file(Path folder, Jvm jvm, String suffix) {
