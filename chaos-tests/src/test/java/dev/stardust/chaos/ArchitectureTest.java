@@ -124,6 +124,7 @@ class ArchitectureTest {
                                     "dev.stardust.ops.build..",
                                     "dev.stardust.ops.copy..",
                                     "dev.stardust.ops.local..",
+                                    "dev.stardust.ops.setup..",
                                     "dev.stardust.ops.launch.."))));
 
     /** Plain JUnit, since ArchUnit's own engine runs nothing when Maven is asked for single test classes. */

@@ -160,8 +160,7 @@ class BadInputTest {
 
     @Test
     void unreachableNodeIsReported() throws IOException, InterruptedException {
-        cli.run("ps", "--node", "127.0.0.1:1")
-                .refused(REFUSED, "no node answers at 127.0.0.1:1", "stardust node start");
+        cli.run("ps", "--node", "127.0.0.1:1").refused(REFUSED, "no node answers at 127.0.0.1:1", "stardust up");
         cli.run("ps", "--node", "absent.invalid:7700").refused(REFUSED, "absent.invalid", "--node");
     }
 

@@ -68,7 +68,7 @@ class CliTest {
     void nodeStartsInStandbyAndInitCreatesACluster() throws IOException, InterruptedException {
         startNode();
         nodes.awaitState(node, "standby", TIMEOUT_MS);
-        cli.run("ps").refused(REFUSED, "in no cluster", "stardust cluster init");
+        cli.run("ps").refused(REFUSED, "in no cluster", "stardust up");
         String made = cli.run("cluster", "init").ok().out();
         assertTrue(made.matches("(?s)cluster [0-9a-f-]{36} created.*stardust cluster join.*"), made);
         cli.run("cluster", "init").refused(CONFLICT, "belongs to cluster");

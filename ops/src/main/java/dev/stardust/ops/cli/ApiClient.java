@@ -53,7 +53,7 @@ public final class ApiClient {
     private final SSLSocketFactory sockets;
     private final Proxies proxies;
     private final Consumer<String> warnings;
-private final CliContext command = CliContext.current();
+    private final CliContext command = CliContext.current();
 
     /** Set once the node has sent a binary response, which shows that it also accepts binary requests. */
     private volatile boolean takesPlain;
@@ -206,7 +206,7 @@ private final CliContext command = CliContext.current();
     /** Sends one request. Returns the response body and, for a binary response, the JSON fields from its header. */
     private PlainBytes request(String method, String path, byte[] body, Map<String, String> headers) {
         command.launcher().ifPresent(LauncherConnection::ping); // A killed or suspended command sends nothing.
-try {
+        try {
             URI url = URI.create((sockets == null ? "http://" : "https://") + address + "/v1" + path);
             HttpURLConnection http = proxies.connect(url, request -> configure(request, method, body, headers));
             if (body != null) {
@@ -235,8 +235,7 @@ try {
         } catch (ConnectException e) {
             throw new CliException(
                     CliException.REFUSED,
-                    "no node answers at " + address
-                            + ": start one with 'stardust node start', or choose another with --node",
+                    "no node answers at " + address + ": start one with 'stardust up', or choose another with --node",
                     e);
         } catch (ConnectionSetupException e) {
             throw new CliException(

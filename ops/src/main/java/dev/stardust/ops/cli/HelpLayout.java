@@ -26,14 +26,14 @@ final class HelpLayout {
     private record Group(String heading, String names) {}
 
     private static final List<Group> COMMAND_GROUPS = List.of(
+            new Group("Get started", "up down demo help generate-completion"),
             new Group("Run VMs", "run exec attach console cp stop start restart kill wait rm update device balloon gc"),
             new Group("Observe VMs", "ps inspect logs port top stats events explain"),
             new Group("Save and copy VMs", "snapshot clone reset memory base pack bundle"),
             new Group("Manage images and storage", "image kernel secure-boot volume files prune"),
             new Group(
                     "Deploy and operate a cluster",
-                    "node cluster deploy plan validate deployment migrate drain rebalance"),
-            new Group("Get started", "demo help generate-completion"));
+                    "node cluster deploy plan validate deployment migrate drain rebalance"));
 
     /** These groups affect only the help. Picocli's argument groups would also change the parsing. */
     private static final List<Group> RUN_OPTION_GROUPS = List.of(

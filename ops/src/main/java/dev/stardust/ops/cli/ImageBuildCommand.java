@@ -79,12 +79,15 @@ final class ImageBuildCommand {
             if (kernel != null) {
                 requireKernel(client);
             }
-            try (TemporaryDirectory work = new TemporaryDirectory(BuildCache.newFolder())) {
-                Path file = make(work.path());
-                JsonNode imported = ImageImport.byNode(client, image, file, boot(client));
-                output.print(spec.commandLine().getOut(), imported, out -> ImageImport.show(out, image, imported));
-            }
+            JsonNode imported = build(client, image);
+            output.print(spec.commandLine().getOut(), imported, out -> ImageImport.show(out, image, imported));
             return 0;
+        }
+
+        final JsonNode build(ApiClient client, String image) throws IOException {
+            try (TemporaryDirectory work = new TemporaryDirectory(BuildCache.newFolder())) {
+                return ImageImport.byNode(client, image, make(work.path()), boot(client));
+            }
         }
 
         /** Prints a progress message. */
@@ -206,10 +209,9 @@ final class ImageBuildCommand {
         @Option(
                 names = "--size",
                 paramLabel = "SIZE",
-                defaultValue = "256MiB",
                 converter = Bytes.class,
-                description = "Set the disk size. Only written data uses space (default: ${DEFAULT-VALUE}).")
-        private long sizeBytes;
+                description = "Set the disk size. Only written data uses space (default: 256MiB).")
+        private long sizeBytes = 256L << 20;
 
         Busybox() {
             super("busybox", "/bin/sh");

@@ -11,6 +11,7 @@ import java.util.Set;
 
 /** Imports a kernel into the cluster through a node. */
 final class KernelImport {
+    static final String ALTERNATIVE = "; alternatively, pass --kernel with a kernel from 'stardust kernel ls'";
     private static final String CLOUD = "debian-cloud";
 
     private KernelImport() {}
@@ -65,8 +66,7 @@ final class KernelImport {
             byNode(client, name, newest.download(), null);
             return name;
         } catch (IOException e) {
-            throw new IOException(
-                    e.getMessage() + "; alternatively, pass --kernel with a kernel from 'stardust kernel ls'", e);
+            throw new IOException(e.getMessage() + ALTERNATIVE, e);
         }
     }
 }

@@ -41,16 +41,15 @@ public final class Main {
     /** Runs one command and exits: 2 for a usage error, 3 not found, 4 conflict, 5 timeout, 6 refused. */
     public static void main(String[] typed) {
         configureParser();
-int code = runTyped(typed);
-ResidentStarter.after(typed);
-System.exit(code);
-}
+        int code = runTyped(typed);
+        ResidentStarter.after(typed);
+        System.exit(code);
+    }
 
-static void configureParser() {
-// Stop picocli from searching every jar for Groovy and from loading unused converters.
+    static void configureParser() {
+        // Stop picocli from searching every jar for Groovy and from loading unused converters.
         System.setProperty("picocli.disable.closures", "true");
         System.setProperty("picocli.converters.excludes", "java.sql.*,java.time.*");
-        
     }
 
     /** Runs this process's command line, including short forms such as {@code pull}, and returns the exit code. */
@@ -182,6 +181,8 @@ static void configureParser() {
 
     private static Map<String, Class<?>> commands() {
         Map<String, Class<?>> all = new LinkedHashMap<>();
+        all.put("up", UpCommand.class);
+        all.put("down", DownCommand.class);
         all.put("demo", demoCommand());
         all.put("node", NodeCommand.class);
         all.put("cluster", ClusterCommand.class);

@@ -2,6 +2,7 @@ package dev.stardust.ops.cli;
 
 import dev.stardust.chunk.http.Proxies;
 import dev.stardust.cluster.security.Trust;
+import dev.stardust.ops.launch.NodeAddressFile;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.vm.layout.DataLayout;
@@ -28,7 +29,7 @@ final class NodeOptions {
     @Option(
             names = "--node",
             paramLabel = "HOST:PORT",
-            description = "Connect to this node (default: $STARDUST_NODE, else 127.0.0.1:7700).")
+            description = "Connect to this node (default: $STARDUST_NODE, else this machine's node).")
     private String node;
 
     @Option(
@@ -40,10 +41,31 @@ final class NodeOptions {
 
     private final Set<String> printedWarnings = ConcurrentHashMap.newKeySet();
 
+    NodeOptions() {}
+
+    NodeOptions(String node, Path tokenFile) {
+        this.node = node;
+        this.tokenFile = tokenFile;
+    }
+
+    /** Whether commands without options use this node and token. */
+    static boolean defaultsTo(String address, Path tokenFile) {
+        return new NodeOptions().defaultNode().equals(address)
+                && defaultTokenFile().toAbsolutePath().normalize().equals(tokenFile.normalize());
+    }
+
+    private String defaultNode() {
+        String named = CliContext.current().variable("STARDUST_NODE");
+        if (named != null) {
+            return named;
+        }
+        // Another token probably belongs to another node than that of the default data directory.
+        boolean otherToken = tokenFile != null || CliContext.current().variable("STARDUST_TOKEN_FILE") != null;
+        return otherToken ? NodeAddressFile.DEFAULT : NodeAddressFile.read(DataFolder.defaultPath());
+    }
+
     ApiClient client() {
-        String named = node != null
-                ? node
-                : CliContext.current().environment().getOrDefault("STARDUST_NODE", "127.0.0.1:7700");
+        String named = node != null ? node : defaultNode();
         boolean asked = named.startsWith(HTTPS);
         String address = named.substring(asked ? HTTPS.length() : 0);
         int colon = address.lastIndexOf(':');

@@ -147,6 +147,23 @@ final class ClusterRecovery implements AutoCloseable {
         return StateEntries.of(session.state()).backup(session.identity().cluster());
     }
 
+    /**
+     * Recreates the cluster state of a single host whose address has changed. A host that joins later would otherwise
+     * find the former address in the Raft log.
+     */
+    void adoptNewAddress() throws IOException, InterruptedException {
+        if (!session.hasMovedAlone()
+                || !peers.others(Picture.of(session.state())).isEmpty()) {
+            return;
+        }
+        Identity self = session.identity();
+        LOG.info("the address of this node has changed to {}:{}", settings.bind(), settings.portBase());
+        recreateCluster(
+                self.inGeneration(nextGeneration(self.generation(), List.of(), Instant.now())),
+                StateEntries.of(backup()).forNewRegistry(Set.of(self.hostId()), false),
+                List.of());
+    }
+
     /** Restores the backup that was placed in the data directory, if there is one. */
     boolean restorePending() throws IOException, InterruptedException {
         Path file = settings.data().resolve(Clusters.Backup.PENDING);

@@ -71,6 +71,15 @@ final class ClusterSession implements AutoCloseable {
         return HostAddress.ofPortBase(settings.bind(), settings.portBase());
     }
 
+    /** Whether this node is the only Raft peer, and the Raft log has another address for it. */
+    boolean hasMovedAlone() {
+        RaftRegistry open = registry;
+        List<RaftSettings.Peer> peers = member == null || open == null ? List.of() : open.peers();
+        return peers.size() == 1
+                && peers.get(0).id().equals(identity.peerId())
+                && !peers.get(0).address().equals(address().raft());
+    }
+
     Optional<Member> currentMember() {
         return Optional.ofNullable(member);
     }
@@ -101,8 +110,7 @@ final class ClusterSession implements AutoCloseable {
                 .orElseThrow(() -> new ClusterException(
                         ErrorCode.REFUSED,
                         identity.cluster().isEmpty()
-                                ? "this node is in no cluster: run 'stardust cluster init' to create one, or 'stardust"
-                                        + " cluster join MEMBER' to join one"
+                                ? "this node is in no cluster: run 'stardust up' to create one, or 'stardust up --join HOST --token TOKEN' to join one"
                                 : waitingForQuorum
                                         ? "this node is waiting for a majority of the voters: start their nodes, or run 'stardust"
                                                 + " cluster recover' if they are permanently lost"

@@ -7,6 +7,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.libc.SelfTest;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.launch.Lifeline;
+import dev.stardust.ops.launch.NodeAddressFile;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.member.Departures;
 import dev.stardust.ops.member.Identity;
@@ -67,6 +68,7 @@ public final class NodeMain {
         NodeService service = new NodeService(settings, identity, token, WorkerLauncher.processes());
         ApiServer api = new ApiServer(service.routes(), service.door());
         api.start(settings.bind(), settings.portBase());
+        NodeAddressFile.write(settings.data(), settings.bind() + ":" + settings.portBase());
         Thread end = new Thread(
                 () -> {
                     shuttingDown = true;

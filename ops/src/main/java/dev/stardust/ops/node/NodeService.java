@@ -41,6 +41,9 @@ final class NodeService implements AutoCloseable {
     private final Routes routes = new Routes();
     private volatile boolean starting;
 
+    /** While set, the member may be restarted once more, so the node does not report itself as one yet. */
+    private volatile boolean resuming;
+
     NodeService(Settings settings, Identity identity, String token, WorkerLauncher launcher) throws IOException {
         this.settings = settings;
         keys = new NodeKeys(settings, token);
@@ -112,9 +115,12 @@ final class NodeService implements AutoCloseable {
     void startIfMember() throws IOException, InterruptedException {
         if (!session.identity().cluster().isEmpty() && !recoveries.restorePending()) {
             RemovalWatch removal = new RemovalWatch(session, keys);
+            resuming = true;
             try {
                 session.resume();
+                recoveries.adoptNewAddress();
             } finally {
+                resuming = false;
                 removal.close();
             }
         }
@@ -132,7 +138,7 @@ final class NodeService implements AutoCloseable {
 
     private Self self() {
         Identity identity = session.identity();
-        Member now = session.currentMember().orElse(null);
+        Member now = resuming ? null : session.currentMember().orElse(null);
         String state = now != null ? "member" : starting || !identity.cluster().isEmpty() ? "starting" : "standby";
         return new Self(
                 identity.hostId(),

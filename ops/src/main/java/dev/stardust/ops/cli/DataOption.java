@@ -1,0 +1,24 @@
+package dev.stardust.ops.cli;
+
+import dev.stardust.ops.setup.ShellText;
+import java.nio.file.Path;
+import picocli.CommandLine.Option;
+
+/** The option that selects the node of this machine by its data directory. */
+final class DataOption {
+    @Option(
+            names = "--data",
+            paramLabel = "DIR",
+            description = "Set the data directory (default: $STARDUST_DATA, else /var/lib/stardust for root and"
+                    + " ~/.local/share/stardust for other users).")
+    private Path data;
+
+    Path path() {
+        return data != null ? data : DataFolder.defaultPath();
+    }
+
+    /** Returns a command, such as {@code stardust up}, for the same data directory. */
+    String command(String name) {
+        return "stardust " + name + (data == null ? "" : " --data " + ShellText.quote(data.toAbsolutePath()));
+    }
+}

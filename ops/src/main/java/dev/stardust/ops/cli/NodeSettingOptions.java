@@ -1,0 +1,172 @@
+package dev.stardust.ops.cli;
+
+import dev.stardust.chunk.chunk.ChunkCodec;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import picocli.CommandLine.Option;
+
+/** The settings of a node, which {@code node start} and {@code up} accept. */
+final class NodeSettingOptions {
+    @Option(
+            names = "--name",
+            paramLabel = "NAME",
+            description = "Set the host's name in the cluster (default: the machine's host name).")
+    private String name;
+
+    @Option(names = "--bind", paramLabel = "ADDRESS", description = "Listen on this address (default: 127.0.0.1).")
+    private String bind;
+
+    @Option(
+            names = "--port-base",
+            paramLabel = "PORT",
+            description = "Use four consecutive ports starting at PORT. The first is the API port (default: 7700).")
+    private Integer portBase;
+
+    @Option(
+            names = "--memory-mib",
+            paramLabel = "MIB",
+            description = "Offer this much memory to VMs, in MiB (default: 3/4 of the host's memory).")
+    private Integer memoryMib;
+
+    @Option(
+            names = "--token-file",
+            paramLabel = "FILE",
+            description = "Read the API token from this file (default: 'token' in the data directory).")
+    private Path tokenFile;
+
+    @Option(
+            names = "--confine",
+            paramLabel = "on|off",
+            description = "Sandbox the worker processes that run VMs. Turn this off only for debugging (default: on).")
+    private String confine;
+
+    @Option(
+            names = "--fast-boot",
+            paramLabel = "on|off",
+            description = "Start VMs from a cached boot, the saved state of an identical VM that has already booted"
+                    + " (default: on).")
+    private String fastBoot;
+
+    @Option(
+            names = "--lazy-from-mib",
+            paramLabel = "N|off",
+            description = "Load saved memory and bundles of at least N MiB lazily, so that the VM starts before all"
+                    + " its data is on this host (default: 256).")
+    private String lazyFromMib;
+
+    @Option(
+            names = "--copy-mibs",
+            paramLabel = "N",
+            description = "Limit background copying of missing chunk replicas to other hosts to N MiB per second. 0"
+                    + " turns the copying off (default: 64).")
+    private Integer copyMibs;
+
+    @Option(
+            names = "--trusted-only",
+            paramLabel = "on|off",
+            description = "Accept only bundles that are signed by a key in the trusted-signers file of the data"
+                    + " directory (default: off).")
+    private String trustedOnly;
+
+    @Option(
+            names = "--nat",
+            paramLabel = "auto|bridge|passt",
+            description = "Choose how guest NAT works: bridge uses a Linux bridge and nftables, passt needs no"
+                    + " privileges (default: auto, which chooses by the node's privileges).")
+    private String nat;
+
+    @Option(
+            names = "--downtime-limit-ms",
+            paramLabel = "MS",
+            description = "Cancel a migration from this host if it would pause the guest for more than this many"
+                    + " milliseconds (default: 1000).")
+    private Integer downtimeLimitMs;
+
+    @Option(
+            names = "--shared-memory-mib",
+            paramLabel = "MIB",
+            description = "Use up to this much memory, in MiB, to cache decompressed disk data that several VMs"
+                    + " share. 0 turns the cache off (default: 1/8 of the host's memory).")
+    private Integer sharedMemoryMib;
+
+    @Option(
+            names = "--hypervisor",
+            paramLabel = "auto|kvm|qemu",
+            description = "Choose the hypervisor: kvm is Stardust's own VMM, and with qemu /dev/kvm is never opened"
+                    + " (default: auto, which offers QEMU, and also kvm if a test guest runs on it).")
+    private String hypervisor;
+
+    @Option(
+            names = "--accel",
+            paramLabel = "auto|tcg|kvm|hvf|whpx",
+            description = "Choose QEMU's accelerator (default: auto, which is kvm if it can run Linux on this host,"
+                    + " else tcg).")
+    private String accel;
+
+    @Option(
+            names = "--registry",
+            paramLabel = "[http://]HOST[:PORT]",
+            description = "Pull from this image registry when an image name has no registry host. 'stardust run' then"
+                    + " pulls missing images automatically (default: docker.io, without automatic pulls).")
+    private String registry;
+
+    @Option(
+            names = "--registry-mirror",
+            paramLabel = "[REGISTRY=][http://]HOST[:PORT]",
+            description = "Try this mirror before REGISTRY (default for REGISTRY: docker.io). Separate several"
+                    + " mirrors with commas.")
+    private String registryMirror;
+
+    @Option(
+            names = "--zstd-level",
+            paramLabel = "N",
+            description = "Set the zstd compression level for chunks, from 1 (fastest) to 19 (smallest) (default: "
+                    + ChunkCodec.DEFAULT_LEVEL + ").")
+    private Integer zstdLevel;
+
+    @Option(
+            names = "--mtu",
+            paramLabel = "BYTES",
+            description = "Set the MTU of the network between nodes, in bytes (default: 1500, or the MTU of this"
+                    + " host's interface if that is lower).")
+    private Integer mtu;
+
+    @Option(
+            names = "--insecure",
+            description =
+                    "Allow creating or joining a cluster without TLS even though --bind is not a loopback address.")
+    private boolean insecure;
+
+    /** Returns the options that the user passed, named as in {@code node.yaml}. */
+    Map<String, String> given() {
+        Map<String, String> options = new LinkedHashMap<>();
+        put(options, "name", name);
+        put(options, "bind", bind);
+        put(options, "port-base", portBase);
+        put(options, "memory-mib", memoryMib);
+        put(options, "token-file", tokenFile == null ? null : tokenFile.toAbsolutePath());
+        put(options, "confine", confine);
+        put(options, "nat", nat);
+        put(options, "downtime-limit-ms", downtimeLimitMs);
+        put(options, "shared-memory-mib", sharedMemoryMib);
+        put(options, "hypervisor", hypervisor);
+        put(options, "accel", accel);
+        put(options, "registry", registry);
+        put(options, "registry-mirror", registryMirror);
+        put(options, "zstd-level", zstdLevel);
+        put(options, "mtu", mtu);
+        put(options, "fast-boot", fastBoot);
+        put(options, "lazy-from-mib", lazyFromMib);
+        put(options, "copy-mibs", copyMibs);
+        put(options, "trusted-only", trustedOnly);
+        put(options, "insecure", insecure ? "true" : null);
+        return options;
+    }
+
+    private static void put(Map<String, String> options, String name, Object value) {
+        if (value != null) {
+            options.put(name, value.toString());
+        }
+    }
+}

@@ -1,0 +1,118 @@
+package dev.stardust.ops.cli;
+
+import dev.stardust.ops.resource.Clusters;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.setup.BackgroundNode;
+import dev.stardust.ops.setup.NodeConfig;
+import java.io.IOException;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+
+/** Makes the node of this machine run with the wanted options. Each step can be interrupted and repeated. */
+final class NodeStartup {
+    private static final long TIMEOUT_S = 180;
+    private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(150);
+
+    private final BackgroundNode node;
+    private final Consumer<String> progress;
+
+    NodeStartup(BackgroundNode node, Consumer<String> progress) {
+        this.node = node;
+        this.progress = progress;
+    }
+
+    /** Returns a client with the node's current address and token. A restart or a join can change both. */
+    static ApiClient client(BackgroundNode node) throws IOException {
+        NodeConfig config = node.config();
+        return new NodeOptions(config.address(), config.tokenFile()).client();
+    }
+
+    /** Starts or restarts the node if necessary. Its state is {@code starting} only if it waits for other nodes. */
+    Nodes.Self ensure(Map<String, String> options) throws IOException {
+        NodeConfig current = node.config();
+        NodeConfig wanted = node.configWith(options);
+        if (!wanted.address().equals(current.address())) {
+            BackgroundNode.requireAddress(wanted);
+            // A node whose former address is gone cannot be asked.
+            if (node.isInCluster()
+                    && (node.isRunning() || current.unavailablePorts().isEmpty())) {
+                prepareMove(wanted);
+            }
+        }
+        if (!wanted.equals(current) && node.isRunning()) {
+            progress.accept("Stopping the node to change its options. Its VMs keep running.");
+            node.stop();
+        }
+        if (!node.isRunning()) {
+            progress.accept("Starting the node in " + node.data());
+            node.start(options);
+        }
+        Nodes.Self self = await();
+        if (node.isService() && !node.config().equals(node.configWith(options))) {
+            throw new CliException(
+                    CliException.CONFLICT,
+                    "the service's configuration overrides these options: change them in /etc/stardust, then run 'sudo systemctl restart stardust'");
+        }
+        return self;
+    }
+
+    private void prepareMove(NodeConfig wanted) throws IOException {
+        Nodes.Self self = ensure(Map.of());
+        ApiClient client = client(node);
+        if (!self.state().equals("member")) {
+            return; // The move may be what reconnects the node.
+        }
+        if (client.ask(Nodes.HOSTS, null).length > 1) {
+            throw new CliException(
+                    CliException.CONFLICT,
+                    "cannot move the node to " + wanted.address() + ": the other hosts of its cluster know it as "
+                            + self.address()
+                            + ". Omit --bind and --port-base, or remove the other hosts with 'stardust node leave' first");
+        }
+        Nodes.Cluster cluster = client.ask(Nodes.CLUSTER, null);
+        if (wanted.needsTls() && (!Boolean.TRUE.equals(cluster.tls()) || cluster.switching() != null)) {
+            progress.accept("Switching the cluster to TLS");
+            Jobs.result(client, Clusters.SECURE, null, "");
+        }
+    }
+
+    private Nodes.Self await() throws IOException {
+        long deadlineNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_S);
+        int rejections = 0;
+        while (System.nanoTime() - deadlineNs < 0) {
+            if (!node.isRunning()) {
+                throw new CliException(
+                        CliException.REFUSED,
+                        node.startError().orElse("the node exited while it was starting")
+                                + "\nFor the node's log, run: " + node.logCommand());
+            }
+            try {
+                ApiClient client = client(node);
+                Nodes.Self self = client.ask(Nodes.SELF, null);
+                if (!self.state().equals("starting") || waitsForMajority(client)) {
+                    return self;
+                }
+            } catch (CliException e) {
+                // The node may have written its token just after the client read the file.
+                if (!e.isConnectionFailure() && ++rejections > 2) {
+                    throw e;
+                }
+            }
+            LockSupport.parkNanos(POLL_NS);
+        }
+        throw new CliException(
+                CliException.TIMEOUT,
+                "the node is not ready after " + TIMEOUT_S + " s. For its log, run: " + node.logCommand());
+    }
+
+    private static boolean waitsForMajority(ApiClient client) {
+        try {
+            client.ask(Nodes.HOSTS, null);
+            return false;
+        } catch (CliException e) {
+            return e.getMessage().contains("waiting for a majority");
+        }
+    }
+}

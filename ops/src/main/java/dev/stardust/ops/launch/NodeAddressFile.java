@@ -1,0 +1,31 @@
+package dev.stardust.ops.launch;
+
+import dev.stardust.cluster.registry.DurableFiles;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/** The file in which a node records the address of its API, so that commands on its machine find it. */
+public final class NodeAddressFile {
+    public static final String DEFAULT = "127.0.0.1:7700";
+    private static final String NAME = "address";
+
+    private NodeAddressFile() {}
+
+    public static void write(Path data, String address) throws IOException {
+        if (!read(data).equals(address)) {
+            DurableFiles.replace(data.resolve(NAME), (address + "\n").getBytes(StandardCharsets.UTF_8));
+        }
+    }
+
+    /** Returns the HOST:PORT on which the node last listened, or {@link #DEFAULT} if that is unknown. */
+    public static String read(Path data) {
+        try {
+            String address = Files.readString(data.resolve(NAME)).strip();
+            return address.matches("[\\w.:\\[\\]-]+:[0-9]{1,5}") ? address : DEFAULT;
+        } catch (IOException e) {
+            return DEFAULT;
+        }
+    }
+}

@@ -1,0 +1,237 @@
+package dev.stardust.ops.setup;
+
+import dev.stardust.chunk.file.ProcessContext;
+import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.cluster.registry.DurableFiles;
+import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.hypervisor.libc.OwnerOnly;
+import dev.stardust.ops.launch.NodeAddressFile;
+import dev.stardust.ops.launch.NodeProcess;
+import dev.stardust.ops.local.FreePorts;
+import dev.stardust.ops.local.Polling;
+import dev.stardust.ops.member.Identity;
+import dev.stardust.vm.layout.DataLayout;
+import java.io.Closeable;
+import java.io.File;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+/** Controls the node of one data directory: through systemd if the package's service owns it, else as a daemon. */
+public final class BackgroundNode {
+    private static final long MAX_LOG_BYTES = 16L << 20;
+    private static final int STOP_TIMEOUT_MS = 90_000;
+
+    private final Path data;
+    private final boolean service;
+    private final Map<String, String> environment =
+            new HashMap<>(ProcessContext.current().environment());
+    private Process started;
+    private long logStart;
+
+    public BackgroundNode(Path data) throws IOException {
+        if (!HostSystem.IS_LINUX) {
+            throw new IOException(
+                    HostSystem.needsLinux("this command") + ": use 'stardust node start' and 'stardust cluster init'");
+        }
+        this.data = data.toAbsolutePath().normalize();
+        service = SystemService.manages(this.data);
+    }
+
+    public Path data() {
+        return data;
+    }
+
+    public boolean isService() {
+        return service;
+    }
+
+    /**
+     * Waits until no other {@code up} or {@code down} uses the data directory. An ordinary user of the service
+     * needs no lock, because that user can neither start nor stop the node.
+     */
+    public Closeable lock(Runnable beforeWaiting) throws IOException {
+        if (service && !ProcessUser.isRoot()) {
+            return () -> {};
+        }
+        FileChannel channel;
+        try {
+            channel = FileChannel.open(
+                    Files.createDirectories(data).resolve("up.lock"),
+                    Set.of(StandardOpenOption.CREATE, StandardOpenOption.WRITE),
+                    OwnerOnly.file());
+        } catch (FileSystemException e) {
+            throw new IOException(
+                    "cannot write to the data directory " + data
+                            + ": run the command as its owner, or choose another directory with --data",
+                    e);
+        }
+        if (channel.tryLock() == null) {
+            beforeWaiting.run();
+            channel.lock();
+        }
+        return channel;
+    }
+
+    public boolean isRunning() throws IOException {
+        return (started != null && started.isAlive())
+                || RunningNode.find(data).isPresent()
+                || (service && SystemService.isRunning());
+    }
+
+    /** Whether the data directory belongs to a cluster. False if this user may not read it. */
+    public boolean isInCluster() throws IOException {
+        return Files.isReadable(DataLayout.identity(data))
+                && !Identity.loadOrCreate(data, "").cluster().isEmpty();
+    }
+
+    /** Returns the settings of the running node, or else those that it would start with. */
+    public NodeConfig config() throws IOException {
+        return configWith(Map.of());
+    }
+
+    /** @throws IllegalArgumentException if a setting is invalid */
+    public NodeConfig configWith(Map<String, String> changes) throws IOException {
+        Optional<RunningNode> running = RunningNode.find(data);
+        Map<String, String> options =
+                new HashMap<>(running.isPresent() ? running.get().options() : lastAddress());
+        options.putAll(changes);
+        options.put("data", data.toString());
+        return NodeConfig.parse(
+                options, running.map(RunningNode::environment).orElse(service ? Map.of() : environment));
+    }
+
+    /** A member must keep its address, even if it got that address from flags of {@code node start}. */
+    private Map<String, String> lastAddress() throws IOException {
+        String last = NodeAddressFile.read(data);
+        boolean configured = !NodeConfig.parse(Map.of("data", data.toString()), environment)
+                .address()
+                .equals(NodeAddressFile.DEFAULT);
+        if (configured || last.equals(NodeAddressFile.DEFAULT)) {
+            return Map.of();
+        }
+        int colon = last.lastIndexOf(':');
+        return Map.of("bind", last.substring(0, colon), "port-base", last.substring(colon + 1));
+    }
+
+    /** Saves the options and starts the process. Does not wait until the node listens. */
+    public void start(Map<String, String> changes) throws IOException {
+        if (service) {
+            save(changes);
+            SystemService.control("start");
+            return;
+        }
+        requireAddress(configWith(changes));
+        Map<String, String> options = new LinkedHashMap<>(lastAddress());
+        options.putAll(changes);
+        save(options);
+        if (log().length() > MAX_LOG_BYTES) {
+            Files.move(log().toPath(), data.resolve("node.log.1"), StandardCopyOption.REPLACE_EXISTING);
+        }
+        logStart = log().length();
+        ProcessBuilder node = NodeProcess.builder(List.of("--data", data.toString()));
+        node.environment().keySet().retainAll(environment.keySet());
+        // In its own session, the node survives Ctrl-C and the end of the terminal.
+        node.command().add(0, "setsid");
+        started = node.directory(data.toFile())
+                .redirectInput(new File("/dev/null"))
+                .redirectErrorStream(true)
+                .redirectOutput(ProcessBuilder.Redirect.appendTo(log()))
+                .start();
+    }
+
+    /** Fails unless a node can listen as configured. */
+    public static void requireAddress(NodeConfig config) throws IOException {
+        if (!config.hasAddress()) {
+            throw new IOException(
+                    "cannot listen on " + config.address()
+                            + ": this machine does not have that address. Pass --bind auto, or an address from 'ip -brief address'");
+        }
+        List<String> busy = config.unavailablePorts();
+        if (!busy.isEmpty()) {
+            throw new IOException("cannot start the node: port " + String.join(", ", busy)
+                    + " is in use or reserved. Stop the program that 'ss -lntup' shows there, or add --port-base "
+                    + FreePorts.findBase(1));
+        }
+    }
+
+    private void save(Map<String, String> options) throws IOException {
+        if (options.isEmpty()) {
+            return;
+        }
+        Path file = DataLayout.settings(data);
+        boolean exists = Files.exists(file);
+        String text = SavedOptions.merge(exists ? Files.readString(file) : "", options);
+        try {
+            DurableFiles.replace(exists ? file.toRealPath() : file, text.getBytes(StandardCharsets.UTF_8));
+        } catch (AccessDeniedException e) {
+            throw new IOException("no permission to save the options in " + file + ": run the command with sudo", e);
+        }
+        // A variable would override the saved option.
+        options.keySet()
+                .forEach(name -> environment.remove(
+                        "STARDUST_" + name.toUpperCase(Locale.ROOT).replace('-', '_')));
+    }
+
+    /** Stops the node cleanly. The flags of a {@code node start} are saved for the next {@link #start}. */
+    public void stop() throws IOException {
+        if (service) {
+            SystemService.control("stop");
+        }
+        RunningNode node = RunningNode.find(data).orElse(null);
+        if (node == null) {
+            return;
+        }
+        node.process().destroy();
+        try {
+            Polling.await("the node has stopped", STOP_TIMEOUT_MS, node::hasExited);
+        } catch (IllegalStateException e) {
+            throw new IOException(
+                    "the node did not stop within " + STOP_TIMEOUT_MS / 1000 + " s. To kill it, run 'kill -9 "
+                            + node.process().pid() + "'; its VMs may then fail over",
+                    e);
+        }
+        started = null;
+        Map<String, String> flags = new LinkedHashMap<>(node.options());
+        flags.remove("data");
+        save(flags);
+    }
+
+    /** Returns the command that shows the node's log. */
+    public String logCommand() {
+        return service ? "sudo journalctl -u stardust -n 50" : "tail -n 50 " + ShellText.quote(log());
+    }
+
+    /** Returns the error with which the process from {@link #start} exited. */
+    public Optional<String> startError() throws IOException {
+        if (started == null) {
+            return Optional.empty();
+        }
+        try (InputStream in = Files.newInputStream(log().toPath())) {
+            in.skipNBytes(logStart);
+            return new String(in.readAllBytes(), StandardCharsets.UTF_8)
+                    .lines()
+                    .filter(line -> line.startsWith("stardust: "))
+                    .map(line -> line.substring("stardust: ".length()))
+                    .findFirst();
+        }
+    }
+
+    private File log() {
+        return data.resolve("node.log").toFile();
+    }
+}
