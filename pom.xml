@@ -47,6 +47,9 @@
     <javalin.version>6.7.0</javalin.version>
     <jmh.version>1.37</jmh.version>
     <logback.version>1.5.18</logback.version>
+    <micrometer.version>1.15.5</micrometer.version>
+    <!-- The version that Micrometer depends on. -->
+    <prometheus.version>1.3.10</prometheus.version>
     <pekko.version>1.7.0</pekko.version>
     <picocli.version>4.7.7</picocli.version>
     <bouncycastle.version>1.80.2</bouncycastle.version>
@@ -193,6 +196,16 @@
         <groupId>org.tukaani</groupId>
         <artifactId>xz</artifactId>
         <version>1.10</version>
+      </dependency>
+      <dependency>
+        <groupId>io.micrometer</groupId>
+        <artifactId>micrometer-registry-prometheus</artifactId>
+        <version>${micrometer.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.prometheus</groupId>
+        <artifactId>prometheus-metrics-exposition-textformats</artifactId>
+        <version>${prometheus.version}</version>
       </dependency>
       <dependency>
         <groupId>org.hdrhistogram</groupId>

@@ -1,6 +1,7 @@
 package dev.stardust.chunk.store;
 
 import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.cluster.metrics.Measurements;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -43,6 +44,7 @@ final class Quarantine {
     /** Adds a record, durably. */
     synchronized void add(int segment, int offset) throws IOException {
         if (places.add(new Place(segment, offset))) {
+            Measurements.count(Measurements.Counted.DAMAGED_CHUNKS, 1);
             write();
         }
     }

@@ -1,5 +1,6 @@
 package dev.stardust.cluster.registry;
 
+import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.security.Credentials;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -115,7 +116,9 @@ public final class RaftRegistry implements Registry, AutoCloseable {
         } catch (IllegalArgumentException e) {
             return CompletableFuture.failedFuture(e);
         }
-        return caller.write(body, settings.deadlineMs(), "transaction " + txn.requestId())
+        return Measurements.time(
+                        Measurements.Timed.RAFT_COMMIT,
+                        () -> caller.write(body, settings.deadlineMs(), "transaction " + txn.requestId()))
                 .thenApply(answer -> {
                     try {
                         return TxnCodec.decodeResult(answer);

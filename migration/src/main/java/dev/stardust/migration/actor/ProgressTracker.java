@@ -1,10 +1,13 @@
 package dev.stardust.migration.actor;
 
+import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.migration.core.Convergence;
 import dev.stardust.migration.core.Effect;
 import dev.stardust.migration.core.MigrationPhase;
 import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.RoundStats;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -52,6 +55,7 @@ final class ProgressTracker {
         AttemptProgress page = pages.get(attempt);
         if (page != null) {
             page.rounds.add(stats);
+            Measurements.count(Measurements.Counted.MIGRATION_BYTES, stats.wireBytes());
             page.last = last;
         }
     }
@@ -93,6 +97,15 @@ final class ProgressTracker {
             page.outcome = finished.outcome().name();
             page.detail = finished.reason();
             page.endedNs = System.nanoTime();
+            measure(read(attempt), finished.outcome() == Effect.Outcome.MOVED);
+        }
+    }
+
+    private static void measure(MigrationProgress migration, boolean moved) {
+        Measurements.record(Measurements.Timed.MIGRATION, moved, Duration.ofMillis(migration.totalMs()));
+        if (migration.pausedUs() > 0) {
+            Measurements.record(
+                    Measurements.Timed.MIGRATION_PAUSE, moved, Duration.of(migration.pausedUs(), ChronoUnit.MICROS));
         }
     }
 

@@ -61,6 +61,15 @@ public final class ApiServer implements AutoCloseable {
 
     /** Creates a server whose API token and TLS settings may change while it runs. */
     public ApiServer(Routes routes, Door door) {
+        this(routes, door, Optional.empty());
+    }
+
+    /** Creates a server that also serves metrics and health checks. */
+    public ApiServer(Routes routes, Door door, Monitoring monitoring) {
+        this(routes, door, Optional.of(new MonitoringEndpoints(monitoring, door)));
+    }
+
+    private ApiServer(Routes routes, Door door, Optional<MonitoringEndpoints> monitoring) {
         this.routes = routes;
         this.door = door;
         this.server = Javalin.create(config -> {
@@ -68,10 +77,12 @@ public final class ApiServer implements AutoCloseable {
             config.startupWatcherEnabled = false;
             config.http.maxRequestSize = MAX_BODY_BYTES;
             config.useVirtualThreads = false;
+            monitoring.ifPresent(endpoints -> config.requestLogger.http(endpoints::requestFinished));
             config.jetty.threadPool = new QueuedThreadPool(MAX_THREADS, 4);
             config.jetty.addConnector((jetty, http) -> OptionalTls.connector(jetty, http, door, host, port));
         });
         server.before("/v1/*", this::authorize);
+        monitoring.ifPresent(endpoints -> endpoints.addTo(server, this::mayCarryToken));
         server.exception(Exception.class, (e, ctx) -> fail(ctx, e));
         server.error(404, ctx -> {
             if (ctx.result() == null || ctx.result().isEmpty() || ctx.result().startsWith("Endpoint")) {
@@ -105,6 +116,7 @@ public final class ApiServer implements AutoCloseable {
     /** Registers an asynchronous handler. A waiting request holds no thread, so many requests can wait at once. */
     private <Q, A> void serve(Operation<Q, A> operation) {
         server.addHttpHandler(HandlerType.valueOf(operation.method()), "/v1" + operation.path(), ctx -> {
+            MonitoringEndpoints.labelRoute(ctx);
             UnknownInput unknown = new UnknownInput(operation, routes.hasDryRun(operation));
             boolean reads = operation.method().equals("GET");
             if (!reads) {
@@ -178,7 +190,7 @@ public final class ApiServer implements AutoCloseable {
 
     private void authorize(Context ctx) {
         boolean secure = ctx.req().isSecure();
-        if (!secure && !door.takesPlainText() && !isLocal(ctx)) {
+        if (!mayCarryToken(ctx)) {
             fail(
                     ctx,
                     new ClusterException(
@@ -206,6 +218,10 @@ public final class ApiServer implements AutoCloseable {
                     .status(HttpStatus.UNAUTHORIZED)
                     .skipRemainingHandlers();
         }
+    }
+
+    private boolean mayCarryToken(Context ctx) {
+        return ctx.req().isSecure() || door.takesPlainText() || isLocal(ctx);
     }
 
     private static boolean isLocal(Context ctx) {

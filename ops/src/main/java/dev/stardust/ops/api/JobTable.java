@@ -1,5 +1,6 @@
 package dev.stardust.ops.api;
 
+import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import java.util.Iterator;
@@ -21,7 +22,7 @@ final class JobTable {
             forgetOld();
             jobs.put(job.id(), job);
         }
-        work.apply(job).whenComplete((result, failure) -> {
+        Measurements.time(Measurements.Timed.API_JOB, () -> work.apply(job)).whenComplete((result, failure) -> {
             if (failure == null) {
                 job.finish(result);
             } else {

@@ -21,6 +21,7 @@ import picocli.CommandLine.Parameters;
             ClusterCommand.Status.class,
             MaintenanceCommands.Settings.class,
             ClusterAdminCommands.Token.class,
+            MetricsTokenCommand.class,
             ClusterAdminCommands.Secure.class,
             ClusterAdminCommands.Backup.class,
             ClusterAdminCommands.Recover.class,

@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.registry.LeaseKeeper;
 import dev.stardust.cluster.registry.LeaseListener;
@@ -12,6 +13,7 @@ import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -85,6 +87,7 @@ final class HostLease {
             @Override
             public void confirmedUntil(long untilNs) {
                 validUntilNs = untilNs;
+                Measurements.count(Measurements.Counted.LEASE_RENEWALS, 1);
                 if (fence != null) {
                     fence.confirmedUntil(untilNs);
                 }
@@ -92,6 +95,7 @@ final class HostLease {
 
             @Override
             public void lost() {
+                Measurements.count(Measurements.Counted.LEASE_LOSSES, 1);
                 LOG.warn(
                         "this host was taken for dead because its lease expired; its VMs that cannot fail over keep running");
             }
@@ -101,6 +105,10 @@ final class HostLease {
     /** Adds this host to the hash ring, so that it receives its share of the chunks. */
     CompletionStage<?> joinRing() {
         return new RingMembership(registry).join(hostId, RING_WEIGHT, REPLICATION);
+    }
+
+    Duration remaining() {
+        return Duration.ofNanos(Math.max(0, validUntilNs - Fence.nowNs()));
     }
 
     boolean isExpired() {

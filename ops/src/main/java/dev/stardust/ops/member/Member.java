@@ -221,6 +221,11 @@ public final class Member implements AutoCloseable {
         return isCutOff() || !registry.reachesMajority();
     }
 
+    /** Returns the time until this host's lease runs out, or zero. */
+    public Duration leaseRemaining() {
+        return lease.remaining();
+    }
+
     HostLease lease() {
         return lease;
     }

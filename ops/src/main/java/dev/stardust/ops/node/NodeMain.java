@@ -2,6 +2,7 @@ package dev.stardust.ops.node;
 
 import dev.stardust.chunk.file.DamagedFileException;
 import dev.stardust.chunk.http.Proxies;
+import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.libc.SelfTest;
@@ -13,6 +14,7 @@ import dev.stardust.ops.member.Departures;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.member.StartSpace;
+import dev.stardust.ops.metrics.NodeMetrics;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
@@ -66,7 +68,9 @@ public final class NodeMain {
         Files.createDirectories(DataLayout.run(settings.data()));
         String token = TokenFile.loadOrCreate(settings.tokenFile());
         NodeService service = new NodeService(settings, identity, token, WorkerLauncher.processes());
-        ApiServer api = new ApiServer(service.routes(), service.door());
+        NodeMetrics metrics = service.createMetrics();
+        Measurements.sendTo(metrics);
+        ApiServer api = new ApiServer(service.routes(), service.door(), metrics);
         api.start(settings.bind(), settings.portBase());
         NodeAddressFile.write(settings.data(), settings.bind() + ":" + settings.portBase());
         Thread end = new Thread(

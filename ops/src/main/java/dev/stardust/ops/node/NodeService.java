@@ -6,10 +6,12 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.Credentials;
 import dev.stardust.ops.api.Door;
+import dev.stardust.ops.api.MetricsToken;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.metrics.NodeMetrics;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Nodes;
@@ -55,6 +57,9 @@ final class NodeService implements AutoCloseable {
         routes.on(Nodes.SELF, call -> CompletableFuture.completedFuture(self()))
                 .on(Nodes.INIT, call -> init(call.is("secure")))
                 .on(Nodes.JOIN, call -> join(call.body()))
+                .on(
+                        Clusters.METRICS_TOKEN,
+                        call -> CompletableFuture.completedStage(new Clusters.Token(MetricsToken.of(keys.token()))))
                 .on(
                         Clusters.TOKEN,
                         call -> CompletableFuture.completedStage(
@@ -105,6 +110,10 @@ final class NodeService implements AutoCloseable {
     /** Returns the routing table with all API operations. */
     Routes routes() {
         return routes;
+    }
+
+    NodeMetrics createMetrics() {
+        return new NodeMetrics(settings.name(), settings.data(), session::identity, session::currentMember);
     }
 
     Door door() {

@@ -6,6 +6,8 @@ import java.util.List;
  * The API operations for a cluster as a whole: join tokens, the switch to TLS, backup, and recovery from a lost quorum.
  */
 public final class Clusters {
+    public static final Operation<Void, Token> METRICS_TOKEN =
+            Operation.get("/cluster/metrics-token", Token.class, "Get the token that grants access to /metrics only.");
     public static final Operation<Lifetime, Token> TOKEN = Operation.post(
                     "/cluster/tokens",
                     Lifetime.class,
@@ -104,7 +106,7 @@ public final class Clusters {
     /** The lifetime of a join token in seconds. The default is one hour. */
     public record Lifetime(Integer seconds) {}
 
-    /** A join token, which lets a new node join a cluster that uses TLS. */
+    /** A join token, which lets a new node join a cluster that uses TLS, or the metrics token. */
     public record Token(@Needed String token) {}
 
     /** The cluster's secrets: its certificate authority with the private key, as PEM, and its API token. */

@@ -1,6 +1,7 @@
 package dev.stardust.scheduler.actor;
 
 import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.vm.catalog.Picture;
@@ -30,6 +31,7 @@ record Failover(long term, EventLog events, ActorRef<Scheduler.Decided> replyTo)
         // The plan locks no VMs, so that it does not wait for a deploy, which cannot succeed on a dead host anyway.
         return new WishPlan(Set.of(), List.of(), change, (catalog, hosts, progress) -> {
             change.answer().forEach(step -> logHandOver(events, picture, step));
+            Measurements.count(Measurements.Counted.FAILOVERS, change.answer().size());
             return CompletableFuture.completedStage(null);
         });
     }

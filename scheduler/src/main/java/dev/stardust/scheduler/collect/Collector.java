@@ -2,6 +2,7 @@ package dev.stardust.scheduler.collect;
 
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.membership.Hosts;
+import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.Daemons;
@@ -104,6 +105,10 @@ public final class Collector implements AutoCloseable {
      * @return the freed bytes by host name
      */
     public Map<String, Long> collect(long graceMs) {
+        return Measurements.timeBlocking(Measurements.Timed.CHUNK_GC, () -> collectOnAllHosts(graceMs));
+    }
+
+    private Map<String, Long> collectOnAllHosts(long graceMs) {
         Picture picture = catalog.current().toCompletableFuture().join();
         requireAll(picture);
         Round round = new Round(UUID.randomUUID().toString(), picture);

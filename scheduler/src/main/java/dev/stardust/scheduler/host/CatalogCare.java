@@ -1,6 +1,7 @@
 package dev.stardust.scheduler.host;
 
 import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.Care;
@@ -111,6 +112,9 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
 
     @Override
     public void changed(VmView vm) {
+        if (vm.in(VmState.FAILED)) {
+            Measurements.count(Measurements.Counted.VM_FAILURES, 1);
+        }
         // The VM was not necessarily removed: it may have migrated away, or its incoming migration may have failed.
         String state = vm.state().equals(VmState.GONE.label()) ? "no longer on this host" : vm.state();
         events.addForVm(vm.name(), vm.id(), state + (vm.reason().isEmpty() ? "" : ": " + vm.reason()));

@@ -1,6 +1,7 @@
 package dev.stardust.scheduler.snapshot;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -101,7 +102,8 @@ public final class SnapshotDesk {
     public CompletionStage<Map.Entry<String, SnapshotEntry>> create(String vm, Keeping how, Label label) {
         return GcRequest.beforeSave(
                         GcPolicy.SNAPSHOT, hosts, catalog.now(), vm, !how.disksAlone() && !label.automatic())
-                .thenCompose(collected -> createNow(vm, how, label));
+                .thenCompose(
+                        collected -> Measurements.time(Measurements.Timed.SNAPSHOT, () -> createNow(vm, how, label)));
     }
 
     private CompletionStage<Map.Entry<String, SnapshotEntry>> createNow(String vm, Keeping how, Label label) {

@@ -1,0 +1,26 @@
+package dev.stardust.ops.cli;
+
+import dev.stardust.ops.resource.Clusters;
+import java.io.PrintWriter;
+import picocli.CommandLine.Command;
+
+/** {@code stardust cluster metrics-token}. */
+@Command(
+        name = "metrics-token",
+        mixinStandardHelpOptions = true,
+        description = {
+            "Print the token with which Prometheus reads /metrics.",
+            "The token is valid on all nodes of the cluster, and grants no other access."
+        },
+        footer = "stardust cluster metrics-token")
+final class MetricsTokenCommand extends ResultCommand<Clusters.Token> {
+    @Override
+    Clusters.Token fetch(ApiClient client) {
+        return client.ask(Clusters.METRICS_TOKEN, null);
+    }
+
+    @Override
+    void show(PrintWriter out, Clusters.Token token) {
+        out.println(token.token());
+    }
+}

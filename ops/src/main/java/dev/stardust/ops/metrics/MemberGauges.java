@@ -1,0 +1,145 @@
+package dev.stardust.ops.metrics;
+
+import dev.stardust.chunk.store.StoreStats;
+import dev.stardust.cluster.registry.RaftRegistry;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.SingleCount;
+import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.CopyEntry;
+import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.util.Collection;
+import java.util.EnumSet;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/** Reads the gauges of a cluster member from its memory. No method contacts another node or a worker. */
+final class MemberGauges {
+    private MemberGauges() {}
+
+    static void raft(Member member, Samples out) {
+        RaftRegistry raft = member.registry();
+        out.flag(
+                "raft_is_leader",
+                "Whether this node is the leader.",
+                raft.leaderTerm().isPresent());
+        out.flag(
+                "raft_has_leader",
+                "Whether this node knows a leader.",
+                raft.leader().isPresent());
+        out.add(
+                "raft_term",
+                "The term of the last applied transaction.",
+                raft.now().term());
+        out.add(
+                "raft_applied_index",
+                "The log index of the last applied transaction.",
+                raft.now().index());
+        out.add(
+                "raft_voters",
+                "The voters in the Raft configuration.",
+                raft.voters().size());
+        out.add(
+                "lease_remaining_seconds",
+                "The time until this host's lease expires.",
+                member.leaseRemaining().toMillis() / 1e3);
+    }
+
+    static void cluster(Member member, Samples out) {
+        if (member.isCutOff()) {
+            return; // A stale view would contradict the nodes that have a quorum.
+        }
+        Picture picture = member.catalog().now();
+        for (HostState state : HostState.values()) {
+            Set<String> hosts = picture.hosts().keySet().stream()
+                    .filter(host -> picture.stateOf(host) == state)
+                    .collect(Collectors.toSet());
+            long vms = picture.placements().entrySet().stream()
+                    .filter(vm -> picture.vms().containsKey(vm.getKey())
+                            && hosts.contains(vm.getValue().host()))
+                    .count();
+            out.add("cluster_hosts", "The cluster's hosts.", hosts.size(), "state", state.label());
+            out.add("cluster_vms", "The cluster's VMs, by the state of their host.", vms, "host_state", state.label());
+            if (state == HostState.DEAD) {
+                hosts.forEach(host -> out.add(
+                        "cluster_host_dead", "A host whose lease has expired.", 1, "host", picture.hostName(host)));
+            }
+        }
+        long voters = member.registry().voters().stream()
+                .filter(picture.living()::contains)
+                .count();
+        out.add("cluster_voters_alive", "The voters that hold a lease.", voters);
+        out.add(
+                "cluster_snapshots",
+                "The cluster's VM snapshots.",
+                picture.all(Kind.SNAPSHOTS).size());
+    }
+
+    static void host(Member member, Samples out) {
+        for (HostView host : HostView.of(member.catalog().now())) {
+            if (host.id().equals(member.identity().hostId())) {
+                out.add("host_memory_bytes", "This host's memory for VMs.", (long) host.memoryMib() << 20);
+                out.add("host_memory_reserved_bytes", "The memory that VMs reserve.", (long) host.usedMib() << 20);
+                out.flag("host_drained", "Whether this host is drained.", host.drained());
+                out.flag("host_disk_full", "Whether this host refuses new data.", host.diskFull());
+            }
+        }
+    }
+
+    static void vms(Member member, Samples out) {
+        vms(
+                member.hostDesk()
+                        .look(member.identity().hostId())
+                        .toCompletableFuture()
+                        .join()
+                        .values(),
+                out);
+    }
+
+    static void vms(Collection<VmView> vms, Samples out) {
+        for (VmState state : EnumSet.complementOf(EnumSet.of(VmState.GONE))) {
+            long count = vms.stream().filter(vm -> vm.in(state)).count();
+            out.add("vms", "The VMs on this host.", count, "state", state.label());
+        }
+        long unhealthy = vms.stream()
+                .filter(vm ->
+                        vm.in(VmState.RUNNING) && "unhealthy".equals(vm.guest().health()))
+                .count();
+        out.add("vms_unhealthy", "The running VMs that fail their health check.", unhealthy);
+    }
+
+    static void store(Member member, Samples out) {
+        StoreStats stats = member.store().stats();
+        out.add("store_chunks", "The chunks on this host.", stats.chunks());
+        out.add("store_raw_bytes", "The size of the chunks before compression.", stats.rawBytes());
+        out.add("store_stored_bytes", "The size of the chunks on disk.", stats.storedBytes());
+        replication(member, stats.chunks(), out);
+    }
+
+    private static void replication(Member member, long chunks, Samples out) {
+        String self = member.identity().hostId();
+        Picture picture = member.catalog().now();
+        CopyEntry due = CopyEntry.due(member.chunks().currentRing().snapshot(), picture);
+        CopyEntry done = picture.find(Kind.COPIES, self).orElse(due);
+        int percent = done.percentOf(due);
+        out.add("replication_progress_ratio", "The progress of copying chunks to other hosts.", percent / 100.0);
+        out.flag(
+                "replication_stalled",
+                "Whether the last replication pass failed.",
+                !done.problem().isEmpty());
+        OptionalLong single;
+        if (picture.living().equals(Set.of(self))) {
+            single = OptionalLong.of(chunks);
+        } else {
+            single = percent == 100
+                    ? OptionalLong.of(0)
+                    : SingleCount.toldBy(self, member.registry().now(), due);
+        }
+        single.ifPresent(
+                count -> out.add("replication_single_copy_chunks", "The chunks whose only live copy is here.", count));
+    }
+}

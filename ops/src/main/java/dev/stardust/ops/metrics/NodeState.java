@@ -1,0 +1,35 @@
+package dev.stardust.ops.metrics;
+
+import dev.stardust.ops.member.Identity;
+import dev.stardust.ops.member.Member;
+import java.util.Locale;
+import java.util.Optional;
+
+/** Whether a node can serve requests for its cluster. */
+enum NodeState {
+    STANDBY("this node is in no cluster: run 'stardust cluster init' or 'stardust cluster join'"),
+    STARTING("this node is rejoining its cluster, which requires a majority of the voters"),
+    NO_QUORUM("this node has no contact with a leader: start the nodes that are down, or check the network"),
+    READY(null);
+
+    private final String problem;
+
+    NodeState(String problem) {
+        this.problem = problem;
+    }
+
+    /** Uses only local knowledge, so that probes without a token cause no traffic between nodes. */
+    static NodeState of(Identity identity, Optional<Member> member) {
+        return member.map(running ->
+                        running.isCutOff() || running.registry().leader().isEmpty() ? NO_QUORUM : READY)
+                .orElse(identity.cluster().isEmpty() ? STANDBY : STARTING);
+    }
+
+    String label() {
+        return name().toLowerCase(Locale.ROOT);
+    }
+
+    Optional<String> problem() {
+        return Optional.ofNullable(problem).map(text -> label() + ": " + text);
+    }
+}
