@@ -13,6 +13,7 @@ public final class Benches {
     /** Returns the commands by name. */
     public static Map<String, Callable<Integer>> all() {
         Map<String, Callable<Integer>> all = new TreeMap<>();
+        all.put("cli", new CliCommand());
         all.put("cluster", new ClusterCommand());
         all.put("copy", new CopyCommand());
         all.put("exits", new ExitsCommand());

@@ -32,16 +32,6 @@ final class PodmanCommand implements Callable<Integer> {
     private static final int START_MS = 120_000;
     private static final int BUILD_S = 900;
 
-    /** Gives containers no network of their own, and ulimits that any machine allows. */
-    private static final String SETTINGS =
-            """
-            [containers]
-            default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
-            netns = "none"
-            [engine]
-            runtime = "%s"
-            """;
-
     @Override
     public Integer call() throws IOException, InterruptedException {
         if (!External.present("podman") || !External.present("slirp4netns")) {
@@ -59,7 +49,10 @@ final class PodmanCommand implements Callable<Integer> {
         try (Teardown teardown = new Teardown()) {
             Path folder = Files.createTempDirectory("stardust-podman-");
             teardown.add(() -> LocalCluster.deleteTree(folder));
-            wrong = compare(stardust(folder, teardown), podman(folder, teardown), report);
+            wrong = compare(
+                    stardust(folder, teardown),
+                    Shell.of(folder.resolve("podman"), Podman.command(folder, teardown), Map.of()),
+                    report);
         }
         report.add(
                 wrong.isEmpty()
@@ -85,27 +78,6 @@ final class PodmanCommand implements Callable<Integer> {
         build.addAll(List.of(command, "image", "build", "busybox"));
         External.run(BUILD_S, build);
         return Shell.of(folder.resolve("stardust"), List.of(command), environment);
-    }
-
-    private static Shell podman(Path folder, Teardown teardown) throws IOException {
-        Path settings = Files.writeString(
-                folder.resolve("containers.conf"), SETTINGS.formatted(External.present("runc") ? "runc" : "crun"));
-        // An empty file keeps podman from contacting an image registry for a missing image.
-        Path registries = Files.createFile(folder.resolve("registries.conf"));
-        List<String> command = List.of(
-                "env",
-                "CONTAINERS_CONF=" + settings,
-                "CONTAINERS_REGISTRIES_CONF=" + registries,
-                "podman",
-                "--storage-driver=vfs",
-                "--root=" + folder.resolve("containers"),
-                "--runroot=" + folder.resolve("running"));
-        teardown.add(() -> {
-            List<String> remove = new ArrayList<>(command);
-            remove.addAll(List.of("rm", "--all", "--force", "--time=0"));
-            External.run(BUILD_S, remove);
-        });
-        return Shell.of(folder.resolve("podman"), command, Map.of());
     }
 
     /** Runs each command with both tools and returns the unexpected results. */

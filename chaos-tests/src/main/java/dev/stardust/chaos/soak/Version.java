@@ -19,7 +19,7 @@ public record Version(Path home, String classPath) {
     public static final String FIRST = "3ffc889";
 
     /** The newest such commit. Its public Java API is kept. */
-    static final String PREVIOUS = "99c1a1f";
+    public static final String PREVIOUS = "99c1a1f";
 
     private static final int GIT_S = 120;
     private static final int BUILD_S = 3_600;

@@ -3,7 +3,6 @@ package dev.stardust.chaos.linux;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.everyday.Row;
 import dev.stardust.chaos.everyday.Shell;
 import dev.stardust.ops.launch.Installation;
@@ -16,6 +15,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Checks everyday commands against the table in {@code commands.yaml}. {@code ./stardust bench podman} runs the same
@@ -23,12 +24,20 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("linux-portable")
 class EverydayCommandsTest {
-    @Test
+    @ParameterizedTest(name = "resident JVM: {0}")
+    @ValueSource(strings = {"on", "off"})
     @Timeout(600)
     @ExtendWith(PortableNodes.Pair.class)
     @Tag("soak")
-    void everyCommandGivesTheListedResult(PortableNodes pair, @TempDir Path folder) throws Exception {
-        Shell shell = Shell.of(folder, Cli.command(List.of()), pair.cli().environment());
+    void everyCommandGivesTheListedResult(String resident, PortableNodes pair, @TempDir Path folder) throws Exception {
+        Shell shell = Shell.of(
+                folder,
+                List.of(
+                        "env",
+                        "STARDUST_RESIDENT=" + resident,
+                        "XDG_RUNTIME_DIR=" + folder,
+                        Installation.home().resolve("stardust").toAbsolutePath().toString()),
+                pair.cli().environment());
         List<String> wrong = new ArrayList<>();
         List<String> images = pair.images();
         try {

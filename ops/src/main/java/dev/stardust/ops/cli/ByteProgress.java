@@ -30,13 +30,12 @@ final class ByteProgress implements AutoCloseable {
                     .setTaskName(label)
                     .setInitialMax(totalBytes > 0 ? totalBytes : -1)
                     .setUnit(" MiB", 1 << 20)
-                    .setStyle(ProgressBarStyle.ASCII)
-                    ;
-if (!CliContext.current().ownsProcess()) {
-PrintStream err = CliContext.current().err();
-builder.setConsumer(new ConsoleProgressBarConsumer(err));
-}
-bar = builder.build();
+                    .setStyle(ProgressBarStyle.ASCII);
+            if (!CliContext.current().ownsProcess()) {
+                PrintStream err = CliContext.current().err();
+                builder.setConsumer(new ConsoleProgressBarConsumer(err));
+            }
+            bar = builder.build();
         }
         bar.stepTo(doneBytes);
     }

@@ -1,7 +1,5 @@
 package dev.stardust.ops.cli;
 
-import java.nio.file.Files;
-import java.util.Optional;
 import dev.stardust.chunk.file.ProcessContext;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
@@ -9,8 +7,10 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.charset.Charset;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.IntSupplier;
 
 /**
@@ -34,17 +34,23 @@ public final class CliContext {
     private final InputStream in;
     private final OutputStream out;
     private final OutputStream err;
-private final LauncherConnection launcher;
+    private final LauncherConnection launcher;
 
     /** A context without a terminal and without signals. Relative paths are resolved against {@code directory}. */
     public CliContext(
             Path directory, Map<String, String> environment, InputStream in, OutputStream out, OutputStream err) {
         this(directory, environment, in, out, err, null);
-}
+    }
 
-CliContext(Path directory, Map<String, String> environment, InputStream in, OutputStream out, OutputStream err, LauncherConnection launcher) {
-this.launcher = launcher;
-this.children = new ProcessContext(directory, environment);
+    CliContext(
+            Path directory,
+            Map<String, String> environment,
+            InputStream in,
+            OutputStream out,
+            OutputStream err,
+            LauncherConnection launcher) {
+        this.launcher = launcher;
+        this.children = new ProcessContext(directory, environment);
         this.in = in;
         this.out = out;
         this.err = err;
@@ -73,12 +79,18 @@ this.children = new ProcessContext(directory, environment);
     }
 
     /** Returns the launcher if the command runs in the resident JVM. */
-Optional<LauncherConnection> launcher() { return Optional.ofNullable(launcher); }
+    Optional<LauncherConnection> launcher() {
+        return Optional.ofNullable(launcher);
+    }
 
-/** In the resident JVM, starts the command again in a plain JVM. The command must not have changed, read or printed anything yet. */
-void requirePlainJvm() { if (launcher != null) { throw launcher.decline(); } }
+    /** In the resident JVM, starts the command again in a plain JVM. The command must not have changed, read or printed anything yet. */
+    void requirePlainJvm() {
+        if (launcher != null) {
+            throw launcher.decline();
+        }
+    }
 
-Map<String, String> environment() {
+    Map<String, String> environment() {
         return children.environment();
     }
 
@@ -90,14 +102,18 @@ Map<String, String> environment() {
     /** The file that the user means. {@code -} stays as it is, because it stands for a standard stream. */
     Path path(String typed) {
         Path path = typed.equals("-") ? Path.of(typed) : children.directory().resolve(typed);
-if (launcher != null && isSpecial(path.normalize())) { requirePlainJvm(); }
-return path;
-}
+        if (launcher != null && isSpecial(path.normalize())) {
+            requirePlainJvm();
+        }
+        return path;
+    }
 
-/** Files such as /dev/stdin differ between processes, and a FIFO can be read only once. */
-private static boolean isSpecial(Path path) {
-return path.startsWith("/dev") || path.startsWith("/proc") || (Files.exists(path) && !Files.isRegularFile(path) && !Files.isDirectory(path));
-}
+    /** Files such as /dev/stdin differ between processes, and a FIFO can be read only once. */
+    private static boolean isSpecial(Path path) {
+        return path.startsWith("/dev")
+                || path.startsWith("/proc")
+                || (Files.exists(path) && !Files.isRegularFile(path) && !Files.isDirectory(path));
+    }
 
     /** Standard input. */
     InputStream in() {

@@ -29,7 +29,8 @@ final class CommandOptions {
 
     @Option(
             names = "--env-file",
-            paramLabel = "FILE", converter = TextFiles.AsTyped.class,
+            paramLabel = "FILE",
+            converter = TextFiles.AsTyped.class,
             description = "Read environment variables from a file, one per line. Lines that start with # are ignored."
                     + " Repeatable.")
     private List<Path> files = List.of();
@@ -81,8 +82,9 @@ final class CommandOptions {
     static Map<String, String> environment(List<String> variables, List<Path> files, Map<String, String> here) {
         Map<String, String> all = new LinkedHashMap<>();
         for (Path file : files) {
-if (file.toString().equals("-")) { CliContext.current().requirePlainJvm(); // The command may need one later, when the input is gone.
-}
+            if (file.toString().equals("-")) {
+                CliContext.current().requirePlainJvm(); // The command may need one later, when the input is gone.
+            }
             TextFiles.read(file)
                     .lines()
                     .map(String::stripLeading)

@@ -53,7 +53,11 @@ final class DeployCommand implements Callable<Integer> {
             description = "Return once the cluster has accepted the deployment, without waiting for the VMs to start.")
     private boolean detach;
 
-    @Parameters(paramLabel = "FILE", converter = TextFiles.AsTyped.class, arity = "0..1", description = "Deployment file, or - for standard input.")
+    @Parameters(
+            paramLabel = "FILE",
+            converter = TextFiles.AsTyped.class,
+            arity = "0..1",
+            description = "Deployment file, or - for standard input.")
     private Path file;
 
     @Spec

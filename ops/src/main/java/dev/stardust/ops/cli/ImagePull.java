@@ -65,7 +65,7 @@ final class ImagePull {
                             + " it with 'stardust pull " + sought.reference() + "'");
         }
         CliContext.current().requirePlainJvm(); // A credential helper may use the terminal.
-err.println(
+        err.println(
                 "stardust: image " + sought.reference() + " is not in the cluster yet; pulling it as " + sought.name());
         err.flush();
         byNode(client, sought, sought.name(), false, Map.of());

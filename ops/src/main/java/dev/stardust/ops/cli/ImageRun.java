@@ -11,7 +11,7 @@ import java.util.concurrent.locks.LockSupport;
  * Implements a foreground {@code stardust run IMAGE}: starts the VM and stays attached to its command until that exits.
  */
 final class ImageRun {
-    private static final long POLL_MS = 20;
+    private static final long POLL_MS = 5;
     private static final long REMOVE_LIMIT_MS = 60_000;
 
     private final ApiClient client;

@@ -11,9 +11,13 @@ final class Interruption {
     /** Returns the result of {@code waiting}. Prints {@code words} if the process is terminated while it waits. */
     static <T> T noting(String words, Supplier<T> waiting) {
         if (!CliContext.current().ownsProcess()) {
-Optional<LauncherConnection> launcher = CliContext.current().launcher();
-launcher.ifPresent(it -> it.setNote("stardust: " + words + "\n"));
-try { return waiting.get(); } finally { launcher.ifPresent(it -> it.setNote("")); }
+            Optional<LauncherConnection> launcher = CliContext.current().launcher();
+            launcher.ifPresent(it -> it.setNote("stardust: " + words + "\n"));
+            try {
+                return waiting.get();
+            } finally {
+                launcher.ifPresent(it -> it.setNote(""));
+            }
         }
         AtomicBoolean waits = new AtomicBoolean(true);
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {

@@ -1,24 +1,25 @@
 package dev.stardust.ops.cli;
 
-import java.util.Arrays;
-import java.util.concurrent.BlockingQueue;
 import java.io.BufferedInputStream;
-import java.nio.ByteBuffer;
-import java.nio.charset.Charset;
 import java.io.EOFException;
-import java.util.HashMap;
 import java.io.IOException;
 import java.io.InputStream;
-import java.util.function.IntConsumer;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.SocketChannel;
+import java.nio.charset.Charset;
+import java.nio.file.Path;
+import java.security.MessageDigest;
+import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.security.MessageDigest;
 import java.util.Optional;
-import java.io.OutputStream;
-import java.nio.file.Path;
-import java.nio.channels.SocketChannel;
-import java.util.stream.Stream;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.function.IntConsumer;
+import java.util.stream.Stream;
+
 /** The resident JVM's connection to the native launcher of one command. See docs/internals/launcher.md. Thread-safe. */
 final class LauncherConnection {
     // The frame types of relay.c. The first three are also descriptors.
@@ -48,7 +49,11 @@ final class LauncherConnection {
     private final SocketChannel channel;
     private final Object sending = new Object();
     /** The responses by frame type. An empty one means that the launcher has exited. */
-    private final List<BlockingQueue<Optional<Frame>>> responses = Stream.<BlockingQueue<Optional<Frame>>>generate(LinkedBlockingQueue::new).limit(NOTE + 1).toList();
+    private final List<BlockingQueue<Optional<Frame>>> responses = Stream.<BlockingQueue<Optional<Frame>>>generate(
+                    LinkedBlockingQueue::new)
+            .limit(NOTE + 1)
+            .toList();
+
     private final String terminals;
     private final Path directory;
     private final List<String> arguments;
@@ -60,14 +65,22 @@ final class LauncherConnection {
         this.channel = channel;
         Frame command = receive();
         byte[] bytes = command.bytes();
-        if (command.type() != COMMAND || bytes.length <= secret.length || !MessageDigest.isEqual(secret, Arrays.copyOf(bytes, secret.length))) {
+        if (command.type() != COMMAND
+                || bytes.length <= secret.length
+                || !MessageDigest.isEqual(secret, Arrays.copyOf(bytes, secret.length))) {
             throw new IOException("the launcher sent a wrong secret");
         }
-        List<String> texts = List.of(new String(bytes, secret.length, bytes.length - secret.length - 1, Charset.defaultCharset()).split("\0", -1));
+        List<String> texts =
+                List.of(new String(bytes, secret.length, bytes.length - secret.length - 1, Charset.defaultCharset())
+                        .split("\0", -1));
         terminals = texts.get(0);
         directory = Path.of(texts.get(1));
         arguments = texts.subList(2, 2 + command.value());
-        texts.stream().skip(2L + command.value()).map(variable -> variable.split("=", 2)).filter(pair -> pair.length == 2).forEach(pair -> environment.putIfAbsent(pair[0], pair[1]));
+        texts.stream()
+                .skip(2L + command.value())
+                .map(variable -> variable.split("=", 2))
+                .filter(pair -> pair.length == 2)
+                .forEach(pair -> environment.putIfAbsent(pair[0], pair[1]));
     }
 
     String[] arguments() {
@@ -75,7 +88,13 @@ final class LauncherConnection {
     }
 
     CliContext context() {
-        return new CliContext(directory, environment, new BufferedInputStream(new Input()), new Output(OUTPUT), new Output(ERRORS), this);
+        return new CliContext(
+                directory,
+                environment,
+                new BufferedInputStream(new Input()),
+                new Output(OUTPUT),
+                new Output(ERRORS),
+                this);
     }
 
     boolean isTerminal(int fd) {
@@ -118,10 +137,13 @@ final class LauncherConnection {
             while (true) {
                 Frame frame = receive();
                 if (frame.type() == SIGNAL) {
-                    new Thread(() -> {
-                        send(SIGNAL, 0, EMPTY);
-                        signalHandler.accept(frame.value());
-                    }, "signal").start();
+                    new Thread(
+                                    () -> {
+                                        send(SIGNAL, 0, EMPTY);
+                                        signalHandler.accept(frame.value());
+                                    },
+                                    "signal")
+                            .start();
                 } else {
                     responses.get(frame.type()).add(Optional.of(frame));
                 }
@@ -154,7 +176,12 @@ final class LauncherConnection {
     }
 
     private void send(int type, int value, byte[] bytes) {
-        ByteBuffer frame = ByteBuffer.allocate(HEADER_BYTES + bytes.length).putInt(type).putInt(value).putInt(bytes.length).put(bytes).flip();
+        ByteBuffer frame = ByteBuffer.allocate(HEADER_BYTES + bytes.length)
+                .putInt(type)
+                .putInt(value)
+                .putInt(bytes.length)
+                .put(bytes)
+                .flip();
         synchronized (sending) {
             try {
                 while (frame.hasRemaining()) {
@@ -168,7 +195,8 @@ final class LauncherConnection {
 
     private Frame receive() throws IOException {
         ByteBuffer header = receive(HEADER_BYTES);
-        return new Frame(header.getInt(), header.getInt(), receive(header.getInt()).array());
+        return new Frame(
+                header.getInt(), header.getInt(), receive(header.getInt()).array());
     }
 
     private ByteBuffer receive(int length) throws IOException {

@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Set;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.UnmatchedArgumentException;
 
@@ -86,7 +87,9 @@ public final class Main {
         CommandLine line = commandLine(args);
         int code = line.execute(GuestCommandArguments.separated(line, args));
         line.getErr().flush();
-        return line.getOut().checkError() && outputFails() && code == 0 ? CliException.INTERNAL : code;
+        boolean failed =
+                line.getOut().checkError() || CliContext.current().out().checkError();
+        return failed && outputFails() && code == 0 ? CliException.INTERNAL : code;
     }
 
     /** Reports why standard output cannot be written. A closed pipe is not an error. */
@@ -235,13 +238,20 @@ public final class Main {
     }
 
     /**
-     * Loads only the command that the first argument names, because loading all takes 100 ms longer. Loads all if it
-     * names none.
+     * Loads only the command that the first argument names, because loading all takes 100 ms longer. The overview
+     * needs only their summaries.
      */
     private static void addCommands(CommandLine line, String... args) {
         String first = args.length == 0 ? "" : args[0];
         if (COMMANDS.containsKey(first) && !ABOUT_COMMANDS.contains(first)) {
             line.addSubcommand(first, COMMANDS.get(first));
+        } else if (args.length == 1 && Set.of("--help", "-h", "--version", "-V").contains(first)) {
+            COMMANDS.forEach((name, type) -> {
+                CommandSpec summary = CommandSpec.create();
+                summary.usageMessage()
+                        .description(type.getAnnotation(Command.class).description());
+                line.addSubcommand(name, summary);
+            });
         } else {
             COMMANDS.forEach(line::addSubcommand);
         }

@@ -20,7 +20,10 @@ final class PlanCommand extends ResultCommand<Plan> {
     @Mixin
     private FileOptions options;
 
-    @Parameters(paramLabel = "FILE", converter = TextFiles.AsTyped.class, description = "Deployment file, or - for standard input.")
+    @Parameters(
+            paramLabel = "FILE",
+            converter = TextFiles.AsTyped.class,
+            description = "Deployment file, or - for standard input.")
     private Path file;
 
     @Override

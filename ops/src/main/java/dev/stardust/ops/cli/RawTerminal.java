@@ -24,7 +24,7 @@ final class RawTerminal implements AutoCloseable {
 
     static RawTerminal enter() throws IOException {
         CliContext.current().requirePlainJvm();
-return new RawTerminal(TerminalBuilder.builder().system(true).build());
+        return new RawTerminal(TerminalBuilder.builder().system(true).build());
     }
 
     /** Turns off signal keys such as Ctrl-C, and all output processing. */

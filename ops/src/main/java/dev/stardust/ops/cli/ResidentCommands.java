@@ -1,21 +1,24 @@
 package dev.stardust.ops.cli;
 
 import java.util.Arrays;
-import java.util.regex.Pattern;
 import java.util.Set;
+import java.util.regex.Pattern;
+
 /**
  * Lists the commands that the resident JVM runs. They only call the API and read small files. Commands that write
  * files or start programs get a plain JVM, which has the caller's umask, limits and descriptors.
  */
 final class ResidentCommands {
     /** Each is a command with all its subcommands, or one subcommand. */
-    static final Set<String> ALL = Set.of("""
+    static final Set<String> ALL = Set.of(
+            """
             attach, balloon, base, clone, deploy, deployment, device, drain, events, exec, explain, gc, help, inspect, kill,
             logs, memory, migrate, plan, port, prune, ps, rebalance, reset, restart, rm, run, start, stats, stop, top,
             update, validate, wait, cluster set, cluster status, image history, image ls, image rm, image tag, kernel ls,
             node drain, node inspect, node label, node ls, node ready, snapshot create, snapshot diff, snapshot inspect,
             snapshot ls, snapshot protect, snapshot prune, snapshot restore, snapshot rm, snapshot unprotect,
-            volume inspect, volume ls, volume rm""".split(",\\s"));
+            volume inspect, volume ls, volume rm"""
+                    .split(",\\s"));
 
     private static final Pattern HELP = Pattern.compile("([a-z][a-z-]*\0){0,3}(-h|--help|-V|--version)");
 
@@ -27,6 +30,8 @@ final class ResidentCommands {
         if (args.length == 0 || Main.worksOnStore(args) || Arrays.stream(args).anyMatch(arg -> arg.startsWith("@"))) {
             return false;
         }
-        return ALL.contains(args[0]) || (args.length > 1 && ALL.contains(args[0] + " " + args[1])) || HELP.matcher(String.join("\0", args)).matches();
+        return ALL.contains(args[0])
+                || (args.length > 1 && ALL.contains(args[0] + " " + args[1]))
+                || HELP.matcher(String.join("\0", args)).matches();
     }
 }

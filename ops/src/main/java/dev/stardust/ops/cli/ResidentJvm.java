@@ -1,37 +1,40 @@
 package dev.stardust.ops.cli;
 
-import java.nio.ByteBuffer;
-import java.io.File;
-import java.nio.channels.FileChannel;
-import java.nio.file.Files;
-import java.io.IOException;
-import java.util.List;
 import dev.stardust.hypervisor.libc.OwnerOnly;
-import java.nio.file.Path;
-import java.security.SecureRandom;
+import java.io.File;
+import java.io.IOException;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.channels.SelectionKey;
 import java.nio.channels.Selector;
-import java.util.concurrent.Semaphore;
 import java.nio.channels.ServerSocketChannel;
-import java.util.Set;
 import java.nio.channels.SocketChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.net.StandardProtocolFamily;
-import java.util.stream.Stream;
+import java.security.SecureRandom;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.net.UnixDomainSocketAddress;
+import java.util.stream.Stream;
+
 /** A background JVM that runs commands for the native launcher, so that they do not wait for a JVM to start. */
 final class ResidentJvm {
     private static final int SECRET_BYTES = 32;
     private static final int MAX_COMMANDS = 256;
     /** Once this many launchers have timed out on a stuck JVM, the next ones no longer wait for it. */
     private static final int BACKLOG = 32;
+
     private static final long CHECK_MS = 1_000;
     private static final String DEFAULT_IDLE_S = "600";
 
     private final Path socket;
     /** A sandboxed worker of the same user might reach the socket, but cannot read the secret. */
     private final byte[] secret = new byte[SECRET_BYTES];
+
     private final List<Long> version = installedVersion();
     private final Semaphore slots = new Semaphore(MAX_COMMANDS);
     private volatile long usedNs = System.nanoTime();
@@ -46,10 +49,11 @@ final class ResidentJvm {
         Main.configureParser();
         ResidentJvm jvm = new ResidentJvm(Path.of(args[0]));
         Path lockFile = ResidentStarter.lockFile(jvm.socket);
-        try (FileChannel lock = FileChannel.open(lockFile, Set.of(StandardOpenOption.CREATE, StandardOpenOption.WRITE), OwnerOnly.file())) {
+        try (FileChannel lock = FileChannel.open(
+                lockFile, Set.of(StandardOpenOption.CREATE, StandardOpenOption.WRITE), OwnerOnly.file())) {
             if (lock.tryLock() != null) {
                 lock.write(ByteBuffer.wrap(jvm.secret));
-                Main.runTyped("--help");
+                Main.runTyped("help"); // Loads all commands.
                 jvm.listen(lockFile);
             }
         }
@@ -59,10 +63,14 @@ final class ResidentJvm {
 
     /** Returns when this JVM is idle or outdated, or has lost its files. */
     private void listen(Path lockFile) throws IOException {
-        long idleNs = TimeUnit.SECONDS.toNanos(Long.parseLong(CliContext.current().environment().getOrDefault("STARDUST_RESIDENT_IDLE_SECONDS", DEFAULT_IDLE_S)));
+        long idleNs = TimeUnit.SECONDS.toNanos(Long.parseLong(
+                CliContext.current().environment().getOrDefault("STARDUST_RESIDENT_IDLE_SECONDS", DEFAULT_IDLE_S)));
         Files.deleteIfExists(socket);
-        try (ServerSocketChannel server = ServerSocketChannel.open(StandardProtocolFamily.UNIX); Selector selector = Selector.open()) {
-            server.bind(UnixDomainSocketAddress.of(socket), BACKLOG).configureBlocking(false).register(selector, SelectionKey.OP_ACCEPT);
+        try (ServerSocketChannel server = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
+                Selector selector = Selector.open()) {
+            server.bind(UnixDomainSocketAddress.of(socket), BACKLOG)
+                    .configureBlocking(false)
+                    .register(selector, SelectionKey.OP_ACCEPT);
             long bound = socket.toFile().lastModified();
             usedNs = System.nanoTime();
             while (slots.availablePermits() < MAX_COMMANDS || System.nanoTime() - usedNs < idleNs) {
@@ -81,7 +89,9 @@ final class ResidentJvm {
     }
 
     private static List<Long> installedVersion() {
-        return Stream.of(System.getProperty("java.class.path").split(File.pathSeparator)).map(jar -> new File(jar).lastModified()).toList();
+        return Stream.of(System.getProperty("java.class.path").split(File.pathSeparator))
+                .map(jar -> new File(jar).lastModified())
+                .toList();
     }
 
     private void acceptAll(ServerSocketChannel server) throws IOException {

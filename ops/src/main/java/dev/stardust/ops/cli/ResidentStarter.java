@@ -1,24 +1,26 @@
 package dev.stardust.ops.cli;
 
-import java.util.ArrayList;
-import java.nio.file.DirectoryStream;
-import java.io.File;
-import java.nio.channels.FileChannel;
-import java.nio.file.Files;
-import java.io.IOException;
-import dev.stardust.ops.launch.Installation;
-import java.util.List;
-import java.nio.file.Path;
-import java.util.regex.Pattern;
 import dev.stardust.chunk.file.ProcessContext;
+import dev.stardust.ops.launch.Installation;
+import java.io.File;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Pattern;
+
 /** Starts the resident JVM in the background after a plain JVM has run a command in its place. */
 final class ResidentStarter {
     /** Each login session has its own resident JVM, and a script may open hundreds of sessions. */
     private static final int MAX_PER_USER = 4;
 
     private static final String LOCK_SUFFIX = ".lock";
-    private static final Pattern INHERITED = Pattern.compile("LANG|LC_.*|TZ|JAVA_TOOL_OPTIONS|JDK_JAVA_OPTIONS|_JAVA_OPTIONS|STARDUST_RESIDENT_IDLE_SECONDS");
+    private static final Pattern INHERITED = Pattern.compile(
+            "LANG|LC_.*|TZ|JAVA_TOOL_OPTIONS|JDK_JAVA_OPTIONS|_JAVA_OPTIONS|STARDUST_RESIDENT_IDLE_SECONDS");
 
     private ResidentStarter() {}
 
@@ -52,7 +54,8 @@ final class ResidentStarter {
                     if (channel.tryLock() == null) {
                         running.add(file);
                     } else {
-                        Files.deleteIfExists(directory.resolve(file.getFileName().toString().replace(LOCK_SUFFIX, "")));
+                        Files.deleteIfExists(
+                                directory.resolve(file.getFileName().toString().replace(LOCK_SUFFIX, "")));
                         Files.delete(file);
                     }
                 }
@@ -62,17 +65,28 @@ final class ResidentStarter {
     }
 
     private static void start(String socket) throws IOException {
-        List<String> command = new ArrayList<>(List.of("setsid", Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-                "-Xms24m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
+        List<String> command = new ArrayList<>(List.of(
+                // Without --fork, this JVM's exit would wait for the thread that watches the child.
+                "setsid",
+                "--fork",
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-Xms24m",
+                "-XX:+UseSerialGC",
+                "-XX:TieredStopAtLevel=1",
+                "-XX:-UsePerfData",
+                "-XX:CompileThresholdScaling=0.1",
                 // A plain JVM would look a name up again for each command.
                 "-Dsun.net.inetaddr.ttl=1"));
         command.addAll(Installation.homeOptions());
         command.addAll(Installation.readingArchive(Installation.Jvm.CLI));
         command.addAll(List.of("-cp", Installation.classPath(), ResidentJvm.class.getName(), socket));
-        ProcessBuilder builder = ProcessContext.current().builder(command).directory(new File("/")).redirectOutput(ProcessBuilder.Redirect.DISCARD).redirectError(ProcessBuilder.Redirect.DISCARD);
+        ProcessBuilder builder = ProcessContext.current()
+                .builder(command)
+                .directory(new File("/"))
+                .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                .redirectError(ProcessBuilder.Redirect.DISCARD);
         builder.environment().keySet().removeIf(INHERITED.asMatchPredicate().negate());
-        // The JVM's exit would wait 300 ms for the thread that watches a live child, so setsid forks and exits.
-        builder.command().add(1, "--fork");
+
         builder.start();
     }
 }

@@ -282,7 +282,7 @@ final class RunCommand implements Callable<Integer> {
         String cd = null;
         if (iso != null) {
             CliContext.current().requirePlainJvm();
-cd = IsoImport.ensure(client, iso);
+            cd = IsoImport.ensure(client, iso);
             name = name != null ? name : IsoImport.nameOf(iso);
             memory = memory != null ? memory : ISO_MEMORY;
         }
@@ -313,7 +313,7 @@ cd = IsoImport.ensure(client, iso);
     }
 
     private int runBundle() throws IOException {
-CliContext.current().requirePlainJvm();
+        CliContext.current().requirePlainJvm();
         if (kernel != null
                 || initrd != null
                 || base != null

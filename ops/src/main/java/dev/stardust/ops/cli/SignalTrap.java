@@ -18,7 +18,7 @@ final class SignalTrap implements AutoCloseable {
 
     /** Signals are ignored until a handler is set with {@link #to}. */
     SignalTrap() {
-CliContext.current().launcher().ifPresent(launcher -> launcher.trapSignals(number -> handler.accept(number)));
+        CliContext.current().launcher().ifPresent(launcher -> launcher.trapSignals(number -> handler.accept(number)));
         if (CliContext.current().ownsProcess()) {
             NUMBERS.forEach(
                     (name, number) -> before.put(name, Signals.register(name, () -> this.handler.accept(number))));
@@ -33,6 +33,6 @@ CliContext.current().launcher().ifPresent(launcher -> launcher.trapSignals(numbe
     @Override
     public void close() {
         before.forEach(Signals::unregister);
-CliContext.current().launcher().ifPresent(LauncherConnection::releaseSignals);
+        CliContext.current().launcher().ifPresent(LauncherConnection::releaseSignals);
     }
 }

@@ -20,7 +20,11 @@ final class Terminal {
 
     /** True when a descriptor of this process is a terminal. */
     static boolean isTerminal(int fd) {
-        if (!CliContext.current().ownsProcess()) { return CliContext.current().launcher().filter(launcher -> launcher.isTerminal(fd)).isPresent();
+        if (!CliContext.current().ownsProcess()) {
+            return CliContext.current()
+                    .launcher()
+                    .filter(launcher -> launcher.isTerminal(fd))
+                    .isPresent();
         }
         try {
             if (!HostSystem.IS_LINUX) {

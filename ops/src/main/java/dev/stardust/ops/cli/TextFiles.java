@@ -1,6 +1,5 @@
 package dev.stardust.ops.cli;
 
-import picocli.CommandLine.ITypeConverter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
@@ -8,6 +7,7 @@ import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import picocli.CommandLine.ITypeConverter;
 
 /** Reads a text file in UTF-8 or UTF-16, with or without a byte order mark. */
 final class TextFiles {
@@ -15,17 +15,22 @@ final class TextFiles {
 
     private TextFiles() {}
 
-/** Leaves a relative path for {@link #read} to resolve, so that messages show it as the user typed it. */
-static final class AsTyped implements ITypeConverter<Path> {
-@Override public Path convert(String typed) { return Path.of(typed); }
-}
+    /** Leaves a relative path for {@link #read} to resolve, so that messages show it as the user typed it. */
+    static final class AsTyped implements ITypeConverter<Path> {
+        @Override
+        public Path convert(String typed) {
+            return Path.of(typed);
+        }
+    }
 
     /** Reads a file, or standard input for {@code -}. */
     static String read(Path file) {
         try {
             return decode(
                     file,
-                    file.toString().equals("-") ? CliContext.current().in().readAllBytes() : Files.readAllBytes(CliContext.current().path(file.toString())));
+                    file.toString().equals("-")
+                            ? CliContext.current().in().readAllBytes()
+                            : Files.readAllBytes(CliContext.current().path(file.toString())));
         } catch (IOException e) {
             throw new CliException(CliException.NOT_FOUND, "cannot read " + file + ": check the path");
         }

@@ -21,7 +21,10 @@ final class ValidateCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
 
-    @Parameters(paramLabel = "FILE", converter = TextFiles.AsTyped.class, description = "Deployment file, or - for standard input.")
+    @Parameters(
+            paramLabel = "FILE",
+            converter = TextFiles.AsTyped.class,
+            description = "Deployment file, or - for standard input.")
     private Path file;
 
     @Spec

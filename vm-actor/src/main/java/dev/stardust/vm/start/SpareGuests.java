@@ -87,6 +87,9 @@ final class SpareGuests<M> implements AutoCloseable {
         synchronized (this) {
             served.put(vm.name(), vm.spec());
             spare = waiting.remove(Key.of(vm.spec()));
+            if (spare != null && !spare.machine().isDone()) {
+                prepare(vm.spec()); // VMs arrive faster than one CPU can warm guests up.
+            }
         }
         if (spare == null) {
             return CompletableFuture.completedStage(Optional.empty());
@@ -105,7 +108,13 @@ final class SpareGuests<M> implements AutoCloseable {
     /** Notes that a VM has left this host. If it was eligible for a spare guest, prepares one for the next such VM. */
     synchronized void vmRemoved(String vm) {
         ResolvedSpec like = served.remove(vm);
-        if (like == null || closed || waiting.containsKey(Key.of(like))) {
+        if (like != null) {
+            prepare(like);
+        }
+    }
+
+    private void prepare(ResolvedSpec like) {
+        if (closed || waiting.containsKey(Key.of(like))) {
             return;
         }
         if (waiting.size() == MAX_SPARES) {
@@ -116,7 +125,7 @@ final class SpareGuests<M> implements AutoCloseable {
         waiting.put(Key.of(like), spare);
         afterLife.execute(() -> drop(Key.of(like), spare));
         var unused = spare.machine().exceptionally(failure -> {
-            LOG.info("cannot prepare a pre-warmed spare guest for VMs like {}: {}", vm, Causes.text(failure));
+            LOG.info("cannot prepare a pre-warmed spare guest for VMs like {}: {}", like.name(), Causes.text(failure));
             drop(Key.of(like), spare);
             return null;
         });

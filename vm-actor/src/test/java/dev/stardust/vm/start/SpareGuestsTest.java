@@ -1,6 +1,7 @@
 package dev.stardust.vm.start;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Boot;
@@ -20,11 +21,12 @@ class SpareGuestsTest {
     private final List<Runnable> expiries = new ArrayList<>();
     private final SpareGuests<String> spares = new SpareGuests<>(new Noted(), expiries::add);
     private boolean handOverFails;
+    private CompletableFuture<String> next = CompletableFuture.completedFuture("machine");
 
     private final class Noted implements SpareGuests.Machines<String> {
         @Override
         public CompletionStage<String> prepare(ResolvedSpec spare) {
-            return CompletableFuture.completedStage("machine");
+            return next;
         }
 
         @Override
@@ -48,11 +50,13 @@ class SpareGuestsTest {
     }
 
     private Optional<String> take(String vm) {
+        return startTaking(vm).join();
+    }
+
+    private CompletableFuture<Optional<String>> startTaking(String vm) {
         ResolvedSpec spec = new ResolvedSpec(
                 vm, 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, null);
-        return spares.take(new PlacedVm(vm, 1, spec, () -> null))
-                .toCompletableFuture()
-                .join();
+        return spares.take(new PlacedVm(vm, 1, spec, () -> null)).toCompletableFuture();
     }
 
     @BeforeEach
@@ -82,5 +86,15 @@ class SpareGuestsTest {
         handOverFails = true;
         assertEquals(Optional.empty(), take("second"));
         assertEquals(List.of("end", "take back from second"), done);
+    }
+
+    @Test
+    void preparesTheNextGuestWhileAVmWaits() {
+        assertEquals(Optional.of("machine"), take("second"));
+        next = new CompletableFuture<>();
+        spares.vmRemoved("second");
+        next = CompletableFuture.completedFuture("early");
+        assertFalse(startTaking("third").isDone());
+        assertEquals(Optional.of("early"), take("fourth"));
     }
 }

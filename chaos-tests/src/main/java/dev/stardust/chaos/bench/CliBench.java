@@ -1,0 +1,117 @@
+package dev.stardust.chaos.bench;
+
+import dev.stardust.chaos.External;
+import dev.stardust.chaos.Teardown;
+import dev.stardust.chaos.linux.ContainerArchive;
+import dev.stardust.chaos.report.GuestRunner;
+import dev.stardust.chaos.soak.Version;
+import dev.stardust.ops.demo.GuestLog;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.ProcessTable;
+import dev.stardust.ops.resource.Snapshots;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * Times the commands of one program for {@link CliCommand}.
+ *
+ * @param cluster the program's node, or null for podman
+ */
+record CliBench(List<String> program, LocalCluster cluster, Timings took) {
+    private static final int LIMIT_S = 900;
+    private static final int IN_A_ROW = 10;
+    private static final String IDLE_GUEST = "fill_mib=8 ws_mib=4 rate_mibs=0 check_s=1000000 tick_us=1000000";
+    /** Lets background work finish, such as the start of a spare guest. */
+    private static final long SETTLE_NS = TimeUnit.SECONDS.toNanos(2);
+
+    static CliBench stardust(Version version, Path directory, Teardown teardown) throws IOException {
+        LocalCluster cluster = teardown.add(new LocalCluster(Files.createDirectory(directory)));
+        LocalCluster.Member node = cluster.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1), version::node);
+        cluster.form(LIMIT_S * 1000);
+        // The resident JVM exits when its directory is deleted.
+        CliBench bench = new CliBench(
+                List.of(
+                        "env",
+                        "STARDUST_RESIDENT=on",
+                        "XDG_RUNTIME_DIR=" + directory.getParent(),
+                        "STARDUST_TOKEN_FILE=" + cluster.tokenFile(),
+                        "STARDUST_NODE=" + node.address() + ":" + node.portBase(),
+                        version.home().resolve("stardust").toString()),
+                cluster,
+                new Timings());
+        bench.run("image build busybox");
+        bench.run("run -d --name idle busybox sleep 1000000");
+        if (GuestRunner.kvm().usable()) {
+            SnapshotBench.job(
+                    cluster,
+                    "/vms",
+                    Map.of("name", "model", "hypervisor", "kvm", "memory", "32MiB", "args", IDLE_GUEST));
+            LocalCluster.await(
+                    "the test guest has filled its memory",
+                    LIMIT_S * 1000,
+                    () -> GuestLog.read(node.serialLog("model")).last().isPresent());
+            bench.run("snapshot create model");
+            bench.run("rm --force model");
+        }
+        return bench;
+    }
+
+    static CliBench podman(Path directory, Teardown teardown) throws IOException {
+        CliBench bench = new CliBench(Podman.command(directory, teardown), null, new Timings());
+        Path image = directory.resolve("box.tar");
+        ContainerArchive.write(image, "{\"Env\": [\"PATH=/bin\"]}");
+        bench.run("load -i " + image);
+        bench.run("tag " + bench.run("images -q").strip() + " busybox");
+        bench.run("run -d --name idle busybox sleep 1000000");
+        return bench;
+    }
+
+    void round() {
+        for (String command : List.of("ps", "inspect idle", "--help", "exec idle true", "run --rm busybox true")) {
+            long startNs = System.nanoTime();
+            for (int i = 0; i < IN_A_ROW; i++) {
+                run(command);
+            }
+            took.add("`" + command + "`, mean of ten in a row", (System.nanoTime() - startNs) / 1e6 / IN_A_ROW);
+        }
+        if (cluster == null) {
+            return;
+        }
+        LockSupport.parkNanos(SETTLE_NS);
+        took.time("`run --rm busybox true` after a pause", () -> run("run --rm busybox true"));
+        LockSupport.parkNanos(SETTLE_NS);
+        took.time("`clone`, then `exec`", () -> {
+            run("clone idle --name copy");
+            run("exec copy true");
+        });
+        ProcessTable.inFolder("qemu-system", cluster.members().get(0).vmFolder("copy"))
+                .forEach(qemu -> took.add("CPU time of that clone's QEMU", (double) ProcessTable.cpuMs(qemu)));
+        run("rm --force copy");
+        if (GuestRunner.kvm().usable()) {
+            cloneTestGuests("a test guest from saved memory, API", 1);
+            cloneTestGuests("100 clones of it, API", 100);
+        }
+    }
+
+    private void cloneTestGuests(String label, int count) {
+        List<String> names =
+                IntStream.range(0, count).mapToObj(n -> "small-" + n).toList();
+        took.time(
+                label,
+                () -> SnapshotBench.job(cluster, Snapshots.CLONE.path(), Map.of("of", "model-1", "names", names)));
+        run("rm --force " + String.join(" ", names));
+    }
+
+    private String run(String command) {
+        return External.run(
+                LIMIT_S,
+                Stream.concat(program.stream(), Stream.of(command.split(" "))).toList());
+    }
+}

@@ -1,0 +1,47 @@
+package dev.stardust.chaos.bench;
+
+import dev.stardust.chaos.External;
+import dev.stardust.chaos.Teardown;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Sets up podman with its own storage, as a peer for benchmarks. */
+final class Podman {
+    private static final int LIMIT_S = 300;
+    /** Gives containers no network of their own, and ulimits that any machine allows. */
+    private static final String SETTINGS =
+            """
+            [containers]
+            default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
+            netns = "none"
+            [engine]
+            runtime = "%s"
+            """;
+
+    private Podman() {}
+
+    /** Returns the start of a command line. The teardown removes all containers. */
+    static List<String> command(Path folder, Teardown teardown) throws IOException {
+        Path settings = Files.writeString(
+                folder.resolve("containers.conf"), SETTINGS.formatted(External.present("runc") ? "runc" : "crun"));
+        // An empty file keeps podman from contacting an image registry for a missing image.
+        Path registries = Files.createFile(folder.resolve("registries.conf"));
+        List<String> command = List.of(
+                "env",
+                "CONTAINERS_CONF=" + settings,
+                "CONTAINERS_REGISTRIES_CONF=" + registries,
+                "podman",
+                "--storage-driver=vfs",
+                "--root=" + folder.resolve("containers"),
+                "--runroot=" + folder.resolve("running"));
+        teardown.add(() -> {
+            List<String> remove = new ArrayList<>(command);
+            remove.addAll(List.of("rm", "--all", "--force", "--time=0"));
+            External.run(LIMIT_S, remove);
+        });
+        return command;
+    }
+}
