@@ -179,6 +179,17 @@ missing_packages() { # purpose
       ;;
   esac
   case "$1" in
+    package)
+      # The build must run a guest to record the classes that a worker loads.
+      command -v qemu-system-x86_64 >/dev/null || wanted+=(qemu-system-x86)
+      ;;
+    soak-packages)
+      command -v systemd-nspawn >/dev/null || wanted+=(systemd-container)
+      command -v lintian >/dev/null || wanted+=(lintian)
+      command -v git >/dev/null || wanted+=(git)
+      ;;
+  esac
+  case "$1" in
     check | test)
       command -v shellcheck >/dev/null || wanted+=(shellcheck)
       ;;

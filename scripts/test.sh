@@ -150,7 +150,7 @@ test_part() { # name
 place_vmm_tests() {
   local found="false false not checked"
   if [ "$STARDUST_HYPERVISOR" != qemu ]; then
-    found=$(timeout 20 "$(java_bin)" "${tool_flags[@]}" -cp "$(cat "$root/ops/target/classpath")" \
+    found=$(timeout 20 "$java" "${tool_flags[@]}" -cp "$(cat "$root/ops/target/classpath")" \
       dev.stardust.hypervisor.machine.KvmProof 2>/dev/null) || found="false false the probe failed"
   fi
   case "$STARDUST_HYPERVISOR $found" in

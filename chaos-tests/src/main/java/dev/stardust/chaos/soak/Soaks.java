@@ -16,6 +16,7 @@ public final class Soaks {
         all.put("kills", new KillsCommand());
         all.put("kvm", new KvmCommand());
         all.put("leases", new LeasesCommand());
+        all.put("packages", new PackagesCommand());
         all.put("store", new StoreSoak());
         all.put("upgrade", new UpgradeCommand());
         return all;

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.http;
 
+import java.util.Optional;
 import dev.stardust.cluster.security.Trust;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
@@ -20,10 +21,15 @@ import javax.net.ssl.SSLSocketFactory;
  * files are read for each request, so a new one needs no restart.
  */
 final class CaDirectories {
+    /** The CA bundles of Debian and Arch, of Fedora, and of SUSE. */
+    private static final List<String> HOST_BUNDLES = List.of("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem");
+
     private final List<Path> roots = new ArrayList<>();
 
     /** The JDK reuses a connection only for the same factory. */
     private final Map<Set<X509Certificate>, SSLSocketFactory> factories = new ConcurrentHashMap<>();
+
+    private List<X509Certificate> hostAuthorities;
 
     /** {@code data} is the node's data directory, or null. */
     CaDirectories(Map<String, String> environment, Path data) {
@@ -43,9 +49,9 @@ final class CaDirectories {
         return roots.get(0).resolve(site).resolve("ca.crt");
     }
 
-    /** Returns a factory that also trusts the authorities of these sites, or null if they have none. */
+    /** Returns a factory that also trusts the authorities of these sites, or null if Java's default suffices. */
     SSLSocketFactory socketsFor(String... sites) throws IOException {
-        Set<X509Certificate> authorities = new LinkedHashSet<>();
+        Set<X509Certificate> authorities = new LinkedHashSet<>(hostAuthorities());
         Set<String> names = new LinkedHashSet<>();
         for (String site : sites) {
             String host = site.replaceFirst(":[0-9]+$", "");
@@ -60,6 +66,22 @@ final class CaDirectories {
                 ? null
                 : factories.computeIfAbsent(
                         authorities, all -> Trust.systemAnd(List.copyOf(all)).getSocketFactory());
+    }
+
+    /** The Java runtime of a package has no CAs of its own, because the host's updates would not reach them. */
+    private synchronized List<X509Certificate> hostAuthorities() throws IOException {
+        if (hostAuthorities == null) {
+            Optional<Path> bundle = HOST_BUNDLES.stream().map(Path::of).filter(Files::exists).findFirst();
+            if (bundle.isEmpty() || Files.exists(Path.of(System.getProperty("java.home"), "lib/security/cacerts"))) {
+                return List.of();
+            }
+            try {
+                hostAuthorities = Trust.certificates(bundle.get());
+            } catch (CertificateException e) {
+                throw new ConnectionSetupException(bundle.get() + " is damaged. Reinstall the package ca-certificates", e);
+            }
+        }
+        return hostAuthorities;
     }
 
     private static void read(Path directory, Set<X509Certificate> authorities) throws IOException {

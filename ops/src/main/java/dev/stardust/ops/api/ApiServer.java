@@ -213,7 +213,8 @@ public final class ApiServer implements AutoCloseable {
                     new ClusterException(
                             ErrorCode.REFUSED,
                             "wrong or missing API token: pass the node's token file with --token-file or"
-                                    + " STARDUST_TOKEN_FILE"));
+                                    + " STARDUST_TOKEN_FILE. To use the systemd service, join the group 'stardust'"
+                                    + " and log in again"));
             ctx.header("WWW-Authenticate", "Bearer")
                     .status(HttpStatus.UNAUTHORIZED)
                     .skipRemainingHandlers();

@@ -359,7 +359,7 @@ public final class Demo {
         Member member = cluster.members().get(0);
         out.println("  export STARDUST_NODE=" + member.address() + ":" + member.portBase() + " STARDUST_TOKEN_FILE="
                 + cluster.tokenFile());
-        out.println("  ./stardust ps");
+        out.println("  stardust ps");
         out.println("To stop and delete it: pkill -f " + folder + " && rm -r " + folder);
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.ops.launch;
 
+import java.nio.file.attribute.PosixFilePermission;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.DurableFiles;
@@ -12,7 +13,7 @@ import java.nio.file.StandardOpenOption;
 import java.security.SecureRandom;
 import java.util.HexFormat;
 
-/** Loads or creates a node's API token file, which only its owner may read. */
+/** Loads or creates a node's API token file, which only its owner and the {@link ServiceGroup} may read. */
 public final class TokenFile {
     /** The file next to the token that holds the CA certificate of a cluster with TLS. */
     public static final String AUTHORITY = "authority.pem";
@@ -26,7 +27,7 @@ public final class TokenFile {
         if (!Files.exists(file)) {
             create(file);
         }
-        if (OwnerOnly.isExposed(file)) {
+        if (isExposed(file)) {
             throw new ClusterException(
                     ErrorCode.REFUSED, "the API token is readable by other users: run chmod 600 " + file);
         }
@@ -35,7 +36,14 @@ public final class TokenFile {
             throw new ClusterException(
                     ErrorCode.REFUSED, "the API token file " + file + " is empty: delete it, or write a token into it");
         }
+        ServiceGroup.share(file);
+        ServiceGroup.share(file.resolveSibling(AUTHORITY));
         return token;
+    }
+
+    /** Returns whether a user other than the owner and the members of the {@link ServiceGroup} can read a token. */
+    public static boolean isExposed(Path file) throws IOException {
+        return ServiceGroup.owns(file) ? Files.getPosixFilePermissions(file).contains(PosixFilePermission.OTHERS_READ) : OwnerOnly.isExposed(file);
     }
 
     /** Writes atomically, because an empty token would admit everyone. */
@@ -47,11 +55,23 @@ public final class TokenFile {
 
     /** Atomically and durably replaces a file with one that only its owner can read. */
     public static void replace(Path file, String text) throws IOException {
+        write(file, text, false);
+    }
+
+    /** Like {@link #replace}, for the token and the CA certificate, which the {@link ServiceGroup} also reads. */
+    public static void replaceForClients(Path file, String text) throws IOException {
+        write(file, text, true);
+    }
+
+    private static void write(Path file, String text, boolean forClients) throws IOException {
         Path beside = Files.createTempFile(
                 Files.createDirectories(file.toAbsolutePath().getParent()), "token-", ".new", OwnerOnly.file());
         try {
             beside.toFile().deleteOnExit(); // A signal skips the finally block.
             Files.writeString(beside, text, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
+            if (forClients) {
+                ServiceGroup.share(beside);
+            }
             Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE);
         } finally {
             Files.deleteIfExists(beside);

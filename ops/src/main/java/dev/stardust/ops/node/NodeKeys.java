@@ -118,7 +118,7 @@ final class NodeKeys implements Door {
             Files.deleteIfExists(settings.data().resolve(STAGE_FILE));
         }
         for (Path file : certificateFiles()) {
-            TokenFile.replace(file, authority.publicText());
+            TokenFile.replaceForClients(file, authority.publicText());
         }
         TokenFile.replace(settings.data().resolve(KEY_FILE), authority.secretText());
         use(authority, stage);
@@ -127,7 +127,7 @@ final class NodeKeys implements Door {
     /** Replaces the API token. */
     void adopt(String other) throws IOException {
         if (!other.equals(token)) {
-            TokenFile.replace(settings.tokenFile(), other);
+            TokenFile.replaceForClients(settings.tokenFile(), other);
             token = other;
         }
     }

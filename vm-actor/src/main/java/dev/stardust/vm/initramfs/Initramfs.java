@@ -63,7 +63,7 @@ public final class Initramfs {
     public static byte[] agent() throws IOException {
         try (InputStream in = Initramfs.class.getResourceAsStream(AGENT)) {
             if (in == null) {
-                throw new IOException("this build does not include the guest agent: run ./stardust build");
+                throw new IOException("this build does not include the guest agent: rebuild or reinstall Stardust");
             }
             return in.readAllBytes();
         }

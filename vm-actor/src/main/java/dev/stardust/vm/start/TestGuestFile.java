@@ -22,7 +22,7 @@ public final class TestGuestFile {
         byte[] guest;
         try (InputStream in = TestGuestFile.class.getResourceAsStream(RESOURCE)) {
             if (in == null) {
-                throw new FileNotFoundException("the test guest has not been built. Run './stardust build'");
+                throw new FileNotFoundException("the test guest is missing: rebuild or reinstall Stardust");
             }
             guest = in.readAllBytes();
         }

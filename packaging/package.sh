@@ -1,0 +1,140 @@
+# shellcheck shell=bash
+# `stardust package` and `stardust install`; sourced by the launcher after scripts/build.sh.
+: "${root:?}" "${program:?}" "${java:?}"
+
+run_package() { # [deb|tar]
+  local formats=(deb tar)
+  case "$*" in
+    "") ;;
+    deb | tar) formats=("$1") ;;
+    --help | -h)
+      usage_developer
+      return
+      ;;
+    *)
+      echo "usage: ./stardust package [deb|tar]" >&2
+      exit 2
+      ;;
+  esac
+  if [ "${formats[0]}" = deb ] && ! command -v dpkg-deb >/dev/null; then
+    echo "stardust: cannot build a Debian package without dpkg-deb. For the archive only, run './stardust package tar'." >&2
+    exit 6
+  fi
+  preflight_tools package
+  build
+  write_packages "$root/target/packages" "${formats[@]}"
+}
+
+run_install() { # options of packaging/install
+  # shellcheck source=/dev/null
+  source "$root/packaging/install-options.sh"
+  parse_install_options "$@"
+  preflight_tools package
+  build
+  assemble
+  "$tree/install" "$@"
+}
+
+write_packages() { # directory, formats...
+  local format
+  mkdir -p "$1"
+  assemble
+  for format in "${@:2}"; do "write_$format" "$1"; done
+}
+
+# Creates the directory that all formats contain. Sets work, version and tree.
+assemble() {
+  local kind digest
+  umask 022
+  mkdir -p "$root/target"
+  work=$(mktemp -d "$root/target/package.XXXXXX")
+  trap 'rm -rf "$work"' EXIT
+  version=$(<"$program/classes/dev/stardust/ops/launch/version")
+  tree=$work/stardust-$version
+  install -D -t "$tree" "$root/packaging/install"
+  install -D -t "$tree/bin" "$program/bin/stardust"
+  install -D -t "$tree/libexec" "$root"/packaging/libexec/*
+  install -D -m 644 -t "$tree" "$program/ops-$version.jar" "$root"/{LICENSE,README.md,CHANGELOG.md}
+  install -D -m 644 -t "$tree/lib" "$program"/lib/*.jar
+  install -D -m 644 -t "$tree/scripts" "$root"/scripts/{jvm.sh,cli.options} "$root/packaging/install-options.sh"
+  install -D -m 644 -t "$tree/systemd" "$root"/packaging/systemd/*
+  cp -R "$root"/{docs,examples} "$tree"
+  mkdir "$tree/archives"
+  for kind in cli node worker; do
+    if [ ! -s "$program/archives/$kind.classes" ]; then
+      echo "stardust: cannot package: the build recorded no $kind classes. Fix the error in $program/rehearsal.log" \
+        "(the build needs KVM or QEMU), delete $program/stardust-build, and try again." >&2
+      exit 6
+    fi
+    cp "$program/archives/$kind.classes" "$tree/archives"
+  done
+  source_commit >"$tree/commit"
+  add_runtime
+  add_shared_files
+  chmod -R u+w,a+rX,go-w "$tree"
+  digest=$(cd "$tree" && find . -type f -print0 | LC_ALL=C sort -z | xargs -0 sha256sum | sha256sum)
+  echo "$version-${digest:0:12}" >"$tree/build-id"
+}
+
+add_runtime() {
+  local jlink modules
+  jlink=$(dirname "$(readlink -f "$(command -v "$java")")")/jlink
+  modules=$(awk '/^j/ { print $1 }' "$root/packaging/modules.txt" | paste -sd,)
+  "$jlink" -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC --add-modules "$modules" --no-header-files --no-man-pages \
+    --strip-native-debug-symbols=exclude-debuginfo-files --output "$tree/runtime"
+  strip --strip-unneeded "$tree"/runtime/{bin/*,lib/*.so,lib/*/*.so,lib/jspawnhelper,lib/jexec}
+  # Without this file, Stardust trusts the CAs of the host that it runs on.
+  rm -f "$tree/runtime/lib/security/cacerts"
+}
+
+add_shared_files() {
+  local share=$tree/share run=("$tree/runtime/bin/java" "@$tree/scripts/cli.options" -cp "$(class_path)")
+  mkdir -p "$share"/{man/man1,bash-completion/completions}
+  "${run[@]}" dev.stardust.ops.cli.ManPages "$share/man/man1"
+  gzip -9n "$share"/man/man1/*
+  "${run[@]}" dev.stardust.ops.cli.Main generate-completion | sed '1{/^#!/d}' >"$share/bash-completion/completions/stardust"
+  install -D -m 644 -t "$share/stardust" "$program"/stardust-client.{jar,pom}
+  install -D -m 644 -t "$share/stardust/monitoring" "$root"/examples/monitoring/{alerts.yml,dashboard.json,prometheus.yml}
+  install -D -m 644 -t "$share/stardust/guest-library" "$root"/vm-actor/src/agent/library/*.[ch]
+}
+
+write_tar() { # directory
+  local name=stardust-$version-linux-x86_64.tar.gz
+  tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner -czf "$work/$name" "${tree##*/}"
+  rm -f "$1"/stardust-*.tar.gz
+  mv "$work/$name" "$1"
+  echo "$1/$name"
+}
+
+write_deb() { # directory
+  local deb=$work/deb maintainer="Stardust maintainers <maintainers@stardust.example>" time release libc
+  local home=$deb/usr/lib/stardust/package doc=$deb/usr/share/doc/stardust
+  # The commit's time makes apt treat a later commit as an upgrade.
+  time=$(git -C "$root" log -1 --format=%ct 2>/dev/null) || time=$(date +%s)
+  release=${version//-/\~}+$(date -ud "@$time" +%Y%m%d%H%M%S).$(tr - . <"$tree/commit")
+  libc=$(getconf GNU_LIBC_VERSION)
+
+  mkdir -p "$deb"/{usr/bin,usr/lib/stardust,etc/stardust,lib/systemd}
+  cp -al "$tree" "$home"
+  rm "$home"/{install,scripts/install-options.sh,LICENSE}
+  ln -s ../lib/stardust/current/bin/stardust "$deb/usr/bin/stardust"
+  mv "$home/share" "$deb/usr"
+  mv "$home/systemd/stardust.env" "$deb/etc/stardust"
+  mv "$home/systemd" "$deb/lib/systemd/system"
+  install -D -m 644 -t "$doc" "$root/packaging/debian/copyright"
+  mv "$home"/{docs,README.md,CHANGELOG.md} "$doc"
+  ln -s ../../../lib/stardust/package/examples "$doc/examples"
+  printf 'stardust (%s) unstable; urgency=medium\n\n  * See CHANGELOG.md.\n\n -- %s  %s\n' \
+    "$release" "$maintainer" "$(date -uRd "@$time")" | gzip -9n >"$doc/changelog.gz"
+
+  install -D -t "$deb/DEBIAN" "$root"/packaging/debian/{postinst,prerm,postrm}
+  install -m 644 -t "$deb/DEBIAN" "$root/packaging/debian/conffiles"
+  (cd "$deb" && find lib usr -type f -exec md5sum {} +) >"$deb/DEBIAN/md5sums"
+  sed "s/@VERSION@/$release/; s/@MAINTAINER@/$maintainer/; s/@LIBC@/${libc#* }/; s/@SIZE@/$(du -sk "$deb" | cut -f1)/" \
+    "$root/packaging/debian/control" >"$deb/DEBIAN/control"
+  # Most of the content is jars, which are already compressed.
+  dpkg-deb --root-owner-group -Zgzip -z6 --build "$deb" "$work" >/dev/null
+  rm -f "$1"/stardust_*.deb
+  mv "$work"/*.deb "$1"
+  echo "$1"/stardust_*.deb
+}
