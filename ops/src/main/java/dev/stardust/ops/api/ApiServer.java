@@ -1,5 +1,8 @@
 package dev.stardust.ops.api;
 
+import java.util.Collections;
+import dev.stardust.ops.resource.EventStream;
+import java.util.Set;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
@@ -46,7 +49,7 @@ public final class ApiServer implements AutoCloseable {
     private final Routes routes;
     private final Door door;
     private final JobTable jobs = new JobTable();
-    private final Javalin server;
+    private final EventStreamWriter streams = new EventStreamWriter(); private final Javalin server;
     private String host;
     private int port;
 
@@ -84,7 +87,10 @@ public final class ApiServer implements AutoCloseable {
         server.before("/v1/*", this::authorize);
         monitoring.ifPresent(endpoints -> endpoints.addTo(server, this::mayCarryToken));
         server.exception(Exception.class, (e, ctx) -> fail(ctx, e));
-        server.error(404, ctx -> {
+        server.error(HttpStatus.CONTENT_TOO_LARGE, ctx -> {
+fail(ctx, new ClusterException(ErrorCode.USAGE, "the request body exceeds " + (MAX_BODY_BYTES >> 20) + " MiB: send large files in parts through /uploads"));
+ctx.status(HttpStatus.CONTENT_TOO_LARGE);});
+server.error(404, ctx -> {
             if (ctx.result() == null || ctx.result().isEmpty() || ctx.result().startsWith("Endpoint")) {
                 fail(
                         ctx,
@@ -93,10 +99,9 @@ public final class ApiServer implements AutoCloseable {
             }
         });
         routes.on(Api.JOB, call -> jobs.get(call.word("job")).awaitState(Math.min(call.number("waitMs"), MAX_WAIT_MS)));
-        routes.operations().forEach(this::serve);
-        String description = OpenApi.describe(routes.operations());
-        server.get(
-                "/v1/openapi.json", ctx -> ctx.contentType("application/json").result(description));
+        routes.on(Api.JOBS, call -> CompletableFuture.completedStage(jobs.list(call.is("running"))));
+routes.on(Api.DESCRIPTION, call -> CompletableFuture.completedStage(OpenApi.describe(routes)));
+routes.operations().forEach(this::serve);
     }
 
     /** Starts listening. Throws a {@link ClusterException} if the port is in use. */
@@ -115,21 +120,23 @@ public final class ApiServer implements AutoCloseable {
 
     /** Registers an asynchronous handler. A waiting request holds no thread, so many requests can wait at once. */
     private <Q, A> void serve(Operation<Q, A> operation) {
-        server.addHttpHandler(HandlerType.valueOf(operation.method()), "/v1" + operation.path(), ctx -> {
+        Map<String, Class<?>> query = routes.parameters(operation); server.addHttpHandler(HandlerType.valueOf(operation.method()), "/v1" + operation.path(), ctx -> {
             MonitoringEndpoints.labelRoute(ctx);
-            UnknownInput unknown = new UnknownInput(operation, routes.hasDryRun(operation));
+            UnknownInput unknown = new UnknownInput(operation, query);
             boolean reads = operation.method().equals("GET");
             if (!reads) {
                 unknown.checkQuery(ctx.queryParamMap());
             }
-            Call<Q> call = new Call<>(reads ? null : body(ctx, operation.request(), unknown), parameters(ctx), null);
+            Call<Q> call = new Call<>(reads ? null : body(ctx, operation.request(), unknown), parameters(ctx, query.keySet()), null);
             unknown.warnings().forEach(warning -> ctx.res().addHeader("Warning", "299 - \"" + warning + "\""));
             CompletionStage<?> answer =
                     operation.isLong() ? startJob(ctx, operation, call) : routes.ask(operation, call);
             ctx.future(() -> answer.toCompletableFuture()
                     .copy()
                     .orTimeout(RESPONSE_TIMEOUT_S, TimeUnit.SECONDS)
-                    .thenAccept(told -> respond(ctx, withWarnings(told, unknown.warnings())))
+                    .thenCompose(response -> {
+if (response instanceof EventStream stream) {return streams.write(ctx, stream);}
+respond(ctx, withWarnings(response, unknown.warnings())); return CompletableFuture.completedStage(null);})
                     .exceptionally(failure -> {
                         fail(ctx, failure);
                         return null;
@@ -165,7 +172,7 @@ public final class ApiServer implements AutoCloseable {
     }
 
     private <Q, A> CompletionStage<Api.JobState> startJob(Context ctx, Operation<Q, A> operation, Call<Q> call) {
-        Job job = jobs.start(begun -> routes.ask(operation, new Call<>(call.body(), call.words(), begun)));
+        Job job = jobs.start(ctx.method() + " " + ctx.path().substring("/v1".length()), call.word(ASKER), begun -> routes.ask(operation, new Call<>(call.body(), call.words(), begun)));
         if (job.failure() != null) {
             return CompletableFuture.failedFuture(job.failure());
         }
@@ -173,8 +180,9 @@ public final class ApiServer implements AutoCloseable {
         return CompletableFuture.completedFuture(new Api.JobState(job.id(), null, null, null, null, null, null));
     }
 
-    private static Map<String, List<String>> parameters(Context ctx) {
-        Map<String, List<String>> words = new HashMap<>(ctx.queryParamMap());
+    /** Drops undeclared query parameters, so that no handler can use one that the OpenAPI description lacks. */
+private static Map<String, List<String>> parameters(Context ctx, Set<String> declared) {
+        Map<String, List<String>> words = new HashMap<>(ctx.queryParamMap()); words.keySet().retainAll(declared); words.put(EventStream.LAST_ID, Collections.list(ctx.req().getHeaders(EventStream.LAST_ID)));
         ctx.pathParamMap().forEach((name, value) -> words.put(name, List.of(value)));
         String file = ctx.header(FILE_NAME);
         if (file != null) {
@@ -273,6 +281,6 @@ public final class ApiServer implements AutoCloseable {
 
     @Override
     public void close() {
-        server.stop();
+        streams.close(); server.stop();
     }
 }

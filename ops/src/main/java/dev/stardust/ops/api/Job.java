@@ -1,5 +1,6 @@
 package dev.stardust.ops.api;
 
+import java.time.Instant;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.ops.resource.Api;
 import java.util.Map;
@@ -14,9 +15,9 @@ import java.util.concurrent.TimeUnit;
  * thread updates it, and any thread may read it.
  */
 public final class Job {
-    private final String id;
+    private final String id; private final String request; private final String by; private final long startedMs = System.currentTimeMillis();
     private final Set<Runnable> waiting = ConcurrentHashMap.newKeySet();
-    private volatile long done;
+    private volatile long finishedMs; private volatile long done;
     private volatile long total;
     private volatile Object result = Map.of();
     private volatile String state = "running";
@@ -26,7 +27,9 @@ public final class Job {
 
     /** Creates a job in the state {@code running}. */
     public Job(String id) {
-        this.id = id;
+        this(id, "", "");}
+
+Job(String id, String request, String by) {this.id = id; this.request = request; this.by = by;
     }
 
     String id() {
@@ -46,7 +49,7 @@ public final class Job {
 
     void finish(Object finalResult) {
         result = finalResult;
-        state = "done";
+        finishedMs = System.currentTimeMillis();state = "done";
         wake();
     }
 
@@ -54,7 +57,7 @@ public final class Job {
         refusal = why;
         code = why.code().name();
         message = why.getMessage();
-        state = "failed";
+        finishedMs = System.currentTimeMillis();state = "failed";
         wake();
     }
 
@@ -92,4 +95,7 @@ public final class Job {
         String now = state;
         return new Api.JobState(id, now, done, total, code, message, Api.JSON.valueToTree(result));
     }
+
+Api.JobSummary summary() { String now = state; boolean failed = now.equals("failed");
+return new Api.JobSummary(id, request, by, now, Instant.ofEpochMilli(startedMs).toString(), now.equals("running") ? null : Instant.ofEpochMilli(finishedMs).toString(), done, total, failed ? code : null, failed ? message : null);}
 }

@@ -1,6 +1,7 @@
 package dev.stardust.ops.api;
 
 import dev.stardust.cluster.metrics.Measurements;
+import dev.stardust.ops.resource.Api;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import java.util.Iterator;
@@ -16,8 +17,8 @@ final class JobTable {
     private final Map<String, Job> jobs = new LinkedHashMap<>();
 
     /** Starts a job that finishes when the stage returned by {@code work} completes. */
-    Job start(Function<Job, ? extends CompletionStage<?>> work) {
-        Job job = new Job(UUID.randomUUID().toString());
+    Job start(String request, String by, Function<Job, ? extends CompletionStage<?>> work) {
+        Job job = new Job(UUID.randomUUID().toString(), request, by);
         synchronized (jobs) {
             forgetOld();
             jobs.put(job.id(), job);
@@ -43,7 +44,10 @@ final class JobTable {
         }
     }
 
-    private void forgetOld() {
+    /** Returns the jobs, oldest first. */
+Api.JobSummary[] list(boolean onlyRunning) { synchronized (jobs) { return jobs.values().stream().map(Job::summary).filter(job -> !onlyRunning || job.finished() == null).toArray(Api.JobSummary[]::new);}}
+
+private void forgetOld() {
         Iterator<Job> oldest = jobs.values().iterator();
         while (jobs.size() >= MAX_JOBS && oldest.hasNext()) {
             if (oldest.next().isFinished()) {

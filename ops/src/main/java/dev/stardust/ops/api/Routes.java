@@ -1,5 +1,6 @@
 package dev.stardust.ops.api;
 
+import java.util.TreeMap;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Operation;
 import java.util.HashMap;
@@ -39,9 +40,11 @@ public final class Routes {
         return this;
     }
 
-    boolean hasDryRun(Operation<?, ?> operation) {
-        return dryRuns.containsKey(operation);
-    }
+    /** Returns the query parameters of an operation with their types, sorted by name. */
+Map<String, Class<?>> parameters(Operation<?, ?> operation) {
+Map<String, Class<?>> all = new TreeMap<>(operation.parameters());
+if (dryRuns.containsKey(operation)) {all.put(Api.DRY_RUN, boolean.class);}
+return all;}
 
     /** Returns all registered operations. */
     public Set<Operation<?, ?>> operations() {

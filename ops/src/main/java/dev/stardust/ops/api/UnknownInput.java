@@ -47,12 +47,9 @@ final class UnknownInput {
     private final Map<String, Class<?>> parameters;
     private final List<String> warnings = new ArrayList<>();
 
-    UnknownInput(Operation<?, ?> operation, boolean hasDryRun) {
+    UnknownInput(Operation<?, ?> operation, Map<String, Class<?>> parameters) {
         this.operation = operation;
-        parameters = new TreeMap<>(operation.parameters());
-        if (hasDryRun) {
-            parameters.put(Api.DRY_RUN, boolean.class);
-        }
+        this.parameters = parameters;
     }
 
     /** Checks all query parameters; throws a usage error for one that must not be ignored. */

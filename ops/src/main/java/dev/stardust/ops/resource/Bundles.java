@@ -112,7 +112,7 @@ public final class Bundles {
             String key,
             boolean trustedOnly,
             Map<String, String> secrets,
-            JsonNode vm) {}
+            @DescribedAs(schema = "BundleRunSpec") JsonNode vm) {}
 
     /**
      * A request to import a bundle file as a snapshot. The fields are those of {@link Run}.

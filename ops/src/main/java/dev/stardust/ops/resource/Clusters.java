@@ -1,5 +1,6 @@
 package dev.stardust.ops.resource;
 
+import dev.stardust.cluster.security.TlsStage;
 import java.util.List;
 
 /**
@@ -71,7 +72,7 @@ public final class Clusters {
             "/cluster/standing",
             Standing.class,
             "Return the generation and revision of this node's copy of the cluster state, even without"
-                    + " a quorum. With ?host=ID, also report whether that host was removed.");
+                    + " a quorum. With ?host=ID, also report whether that host was removed.").withParameter("host", String.class);
     public static final Operation<Void, Backup> BACKUP = Operation.get(
             "/cluster/backup",
             Backup.class,
@@ -135,7 +136,7 @@ public final class Clusters {
      * @param sealed the certificate authority, encrypted to the node's {@link Offer}; missing if the node already
      *     has it
      */
-    public record Step(@Needed String stage, String sealed) {}
+    public record Step(@Needed @OneOf(constants = TlsStage.class) String stage, String sealed) {}
 
     /**
      * A node's membership status, which it can report even without a quorum.
@@ -145,7 +146,7 @@ public final class Clusters {
      * @param tls {@code plain}, or the stage of its last {@link Step}; missing from a version without stages
      */
     public record Standing(
-            String host, String cluster, long generation, long revision, boolean member, boolean removed, String tls) {
+            String host, String cluster, long generation, long revision, boolean member, boolean removed, @OneOf(constants = TlsStage.class) String tls) {
         /** Creates the response of a version without TLS stages. */
         public Standing(String host, String cluster, long generation, long revision, boolean member, boolean removed) {
             this(host, cluster, generation, revision, member, removed, null);

@@ -1,5 +1,6 @@
 package dev.stardust.ops.resource;
 
+import dev.stardust.scheduler.actor.VmChange;
 import java.util.List;
 import java.util.Map;
 
@@ -72,7 +73,7 @@ public final class Deployments {
     private static <A> Operation<String, A> postFile(String path, Class<A> answer, String summary) {
         return Operation.post(path, String.class, answer, summary)
                 .withFlag("prune")
-                .withParameter("fresh-disk", String.class);
+                .withParameter("fresh-disk", String[].class);
     }
 
     /** The result of validating a deployment file: the number of VMs in it. */
@@ -122,7 +123,7 @@ public final class Deployments {
             int revision,
             Integer wanted,
             Integer upToDate,
-            String status) {
+            @OneOf({"updating", "rolling back", "halted"}) String status) {
         /** A summary that does not compare revisions. */
         public Summary(String name, int vms, int running, long memoryMib, int revision, Integer wanted) {
             this(name, vms, running, memoryMib, revision, wanted, null, null);
@@ -162,7 +163,7 @@ public final class Deployments {
      * @param state {@code up to date}, {@code out of date}, or {@code surplus} if the wanted revision does not have the VM
      * @param differences the fields that change at the VM's next boot
      */
-    public record MemberRevision(String vm, Integer revision, String state, List<String> differences) {}
+    public record MemberRevision(String vm, Integer revision, @OneOf({"up to date", "out of date", "surplus"}) String state, List<String> differences) {}
 
     /**
      * One revision in the history of a deployment.
@@ -198,7 +199,7 @@ public final class Deployments {
      */
     public record Change(
             String vm,
-            String change,
+            @OneOf(constants = VmChange.Kind.class, value = {"live"}) String change,
             String host,
             boolean freshDisk,
             boolean olderImage,

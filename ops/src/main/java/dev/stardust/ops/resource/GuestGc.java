@@ -40,7 +40,7 @@ public final class GuestGc {
      * @param status ok, skipped, failed or timeout
      * @param detail explains the status; may be empty
      */
-    public record ManagedRuntime(String kind, String name, String status, long tookMs, String detail) {}
+    public record ManagedRuntime(@OneOf({"jvm", "hook"}) String kind, String name, @OneOf({"ok", "skipped", "failed", "timeout"}) String status, long tookMs, String detail) {}
 
     /**
      * One collection.
@@ -52,7 +52,7 @@ public final class GuestGc {
      */
     public record Summary(
             String started,
-            String trigger,
+            @OneOf({"manual", "idle", "snapshot", "pack", "migration"}) String trigger,
             long beforeBytes,
             long afterBytes,
             long reclaimedBytes,
@@ -67,7 +67,7 @@ public final class GuestGc {
      *
      * @param idleS 0 if an idle guest is left alone
      */
-    public record Policy(int idleS, List<String> before, int timeoutS) {}
+    public record Policy(int idleS, @OneOf({"snapshot", "pack", "migration"}) List<String> before, int timeoutS) {}
 
     /**
      * The totals since the VM was created.

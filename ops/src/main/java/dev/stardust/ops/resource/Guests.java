@@ -1,5 +1,6 @@
 package dev.stardust.ops.resource;
 
+import dev.stardust.vm.actor.CopyStep;
 import java.util.List;
 import java.util.Map;
 
@@ -9,12 +10,12 @@ import java.util.Map;
  */
 public final class Guests {
     public static final Operation<Void, Log> LOG = Operation.get(
-            "/vms/{vm}/logs", Log.class, "Return the guest's serial port output, starting at byte ?offset=N.");
+            "/vms/{vm}/logs", Log.class, "Return the guest's serial port output, starting at byte ?offset=N.").withParameter("offset", long.class);
     public static final Operation<Void, Log> SEEK_LOG = Operation.get(
             "/vms/{vm}/logs/offset",
             Log.class,
             "Return as 'next' the log offset of the first output since ?sinceMs=N, in milliseconds of"
-                    + " the Unix epoch.");
+                    + " the Unix epoch.").withParameter("sinceMs", long.class);
     public static final Operation<Typed, Printed> CONSOLE = Operation.post(
                     "/vms/{vm}/console",
                     Typed.class,
@@ -180,7 +181,7 @@ public final class Guests {
      * @param step {@code put}, {@code finish}, {@code get} or {@code leave}
      * @param offset the file offset of {@code data}, or the offset to read from
      */
-    public record Step(@Needed String step, long offset, byte[] data) {}
+    public record Step(@Needed @OneOf(constants = CopyStep.What.class) String step, long offset, byte[] data) {}
 
     /**
      * The response to a step of a file copy.

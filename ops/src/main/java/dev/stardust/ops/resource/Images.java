@@ -1,5 +1,7 @@
 package dev.stardust.ops.resource;
 
+import dev.stardust.vm.catalog.ImageBoot;
+import dev.stardust.vm.image.BootRequest;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -11,7 +13,7 @@ public final class Images {
     public static final Operation<Void, Image[]> LIST = Operation.get(
             "/images",
             Image[].class,
-            "List all images. With ?unused=true, list only those that no VM, base or snapshot uses.");
+            "List all images. With ?unused=true, list only those that no VM, base or snapshot uses.").withFlag("unused");
     public static final Operation<Void, Inspected> INSPECT = Operation.get(
             "/images/{image}", Inspected.class, "Return an image with its origin and the VMs and bases that use it.");
     public static final Operation<Named, Named> TAG = Operation.post(
@@ -27,7 +29,7 @@ public final class Images {
             "/registries/seek",
             Sought.class,
             "Resolve the image name in ?name= to a local image, or to the registries that it would be"
-                    + " pulled from. With &remote=true, ignore the names of local images.");
+                    + " pulled from. With &remote=true, ignore the names of local images.").withParameter("name", String.class).withFlag("remote");
     public static final Operation<Pull, Imported> PULL = Operation.post(
                     "/images/pull", Pull.class, Imported.class, "Pull an image from an image registry.")
             .asJob();
@@ -92,7 +94,7 @@ public final class Images {
      * @param sha256 the hash of the raw disk
      * @param boot its boot options; missing for a plain data disk
      */
-    public record Image(String name, String manifest, long sizeBytes, String sha256, JsonNode boot) {}
+    public record Image(String name, String manifest, long sizeBytes, String sha256, @DescribedAs(ImageBoot.class) JsonNode boot) {}
 
     /**
      * An image with its origin and its users.
@@ -126,7 +128,7 @@ public final class Images {
      * @param path a file or directory on the node's host
      * @param boot boot options that override those found in the image
      */
-    public record Import(@Needed String name, @Needed String path, JsonNode boot) {}
+    public record Import(@Needed String name, @Needed String path, @DescribedAs(BootRequest.class) JsonNode boot) {}
 
     /**
      * The result of an image import or pull.
@@ -141,7 +143,7 @@ public final class Images {
             long chunks,
             long newChunks,
             long storedBytes,
-            JsonNode boot,
+            @DescribedAs(ImageBoot.class) JsonNode boot,
             List<String> notes) {}
 
     /**
@@ -176,7 +178,7 @@ public final class Images {
      * @param boot boot options that override those found in the image
      */
     public record Pull(
-            @Needed String reference, String name, boolean plainHttp, Map<String, Login> logins, JsonNode boot) {}
+            @Needed String reference, String name, boolean plainHttp, Map<String, Login> logins, @DescribedAs(BootRequest.class) JsonNode boot) {}
 
     /**
      * A request to push an image to a registry.

@@ -1,5 +1,6 @@
 package dev.stardust.ops.resource;
 
+import dev.stardust.vm.persistence.save.BootState;
 /** The API operations for the persistent memory of VMs. */
 public final class Memories {
     public static final Operation<Void, Status> SHOW = Operation.get(
@@ -72,7 +73,7 @@ public final class Memories {
      * @param durability local or replicated
      */
     public record Settings(
-            int sizeMib, int maxMib, int reserveMib, String durability, int saveEveryS, boolean secureBoot) {}
+            int sizeMib, int maxMib, int reserveMib, @OneOf({"local", "replicated"}) String durability, int saveEveryS, boolean secureBoot) {}
 
     /**
      * The memory of a VM.
@@ -98,7 +99,7 @@ public final class Memories {
             long usedBytes,
             long balloonBytes,
             int regions,
-            String restored,
+            @OneOf(constants = BootState.Kind.class) String restored,
             String reason,
             String saved,
             long savedBytes,

@@ -1,5 +1,9 @@
 package dev.stardust.ops.resource;
 
+import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.qemu.Accelerator;
+import dev.stardust.cluster.security.TlsStage;
+import dev.stardust.scheduler.placement.DrainPlan;
 import java.util.List;
 
 /** The API operations for nodes and cluster membership: status, join, drain and removal. */
@@ -84,7 +88,7 @@ public final class Nodes {
      * @param to the target host, or empty
      * @param reason why the VM has not moved, or empty
      */
-    public record Leaving(String name, String state, String to, String reason) {}
+    public record Leaving(String name, @OneOf(constants = DrainPlan.Fate.class) String state, String to, String reason) {}
 
     /** A host that was removed, with the VMs and volumes that were lost with it. */
     public record Removed(String name, List<String> vms, List<String> volumes) {}
@@ -108,7 +112,7 @@ public final class Nodes {
      *
      * @param stage {@code plain}, {@code accepts} or {@code speaks}
      */
-    public record Switching(String host, String stage) {}
+    public record Switching(String host, @OneOf(constants = TlsStage.class) String stage) {}
 
     /**
      * The identity and state of the node that received the request.
@@ -118,14 +122,14 @@ public final class Nodes {
      * @param hypervisors the hypervisors of its host; missing until it is a member
      */
     public record Self(
-            String id, String name, String state, String cluster, String address, long pid, Hypervisors hypervisors) {}
+            String id, String name, @OneOf({"standby", "starting", "member"}) String state, String cluster, String address, long pid, Hypervisors hypervisors) {}
 
     /**
      * The hypervisors that are available on a host.
      *
      * @param linux the hypervisor for Linux guests: {@code kvm}, {@code qemu} or {@code none}
      */
-    public record Hypervisors(Kvm kvm, Qemu qemu, String linux) {}
+    public record Hypervisors(Kvm kvm, Qemu qemu, @OneOf({"kvm", "qemu", "none"}) String linux) {}
 
     /**
      * The state of KVM on a host.
@@ -139,7 +143,7 @@ public final class Nodes {
      *
      * @param accelerator QEMU's accelerator, such as {@code kvm} or {@code tcg}
      */
-    public record Qemu(boolean usable, String accelerator, String why) {}
+    public record Qemu(boolean usable, @OneOf(constants = Accelerator.class) String accelerator, String why) {}
 
     /** The host memory that guests, hypervisors, workers and the node use, in bytes. */
     public record Memory(long guestBytes, long hypervisorBytes, long workerBytes, long nodeBytes) {}
@@ -176,7 +180,7 @@ public final class Nodes {
      *
      * @param role {@code voter} or {@code listener}
      */
-    public record Admitted(String role) {}
+    public record Admitted(@OneOf({"voter", "listener"}) String role) {}
 
     /**
      * The status of a cluster, as {@code cluster status} shows it.
@@ -312,9 +316,9 @@ public final class Nodes {
     public record Host(
             String id,
             String name,
-            String state,
+            @OneOf(constants = HostState.class, value = {"joining", "incomplete"}) String state,
             String address,
-            String role,
+            @OneOf({"leader", "voter", "listener", "none"}) String role,
             int vms,
             int memoryMib,
             int freeMib,

@@ -15,8 +15,7 @@ import java.util.Map;
  * @param answer the type of the JSON response; for a long-running operation, the type of its job's result
  * @param isLong whether it runs as a job, so that the immediate response is a {@link Api.JobState}
  * @param summary its description in the OpenAPI document
- * @param parameters the query parameters of an operation that changes something, with their types; others are reported
- *     as unknown
+ * @param parameters the query parameters with their types; others do not reach the handler
  * @param audited whether each request is recorded in the event log
  * @param needsQuorum whether a request is rejected while a majority of the voters is unreachable
  * @param gcHold how long a request holds back garbage collection

@@ -38,7 +38,7 @@ public final class SecureBoot {
      * @param subject the certificate's subject or the build's signer; missing if that signer is no longer trusted
      * @param added when the build was added; missing for a certificate
      */
-    public record TrustEntry(String name, String type, String subject, String added) {}
+    public record TrustEntry(String name, @OneOf({"certificate", "build"}) String type, String subject, String added) {}
 
     /** A request to trust one X.509 certificate, given as PEM. */
     public record NewCertificate(@Needed String certificate) {}

@@ -102,7 +102,7 @@ public final class Snapshots {
             int memoryMib,
             long ownBytes,
             long pausedUs,
-            String part,
+            @OneOf({"memory", "device"}) String part,
             String vmId,
             List<String> notes,
             Long copiedBytes,
@@ -161,7 +161,7 @@ public final class Snapshots {
      * @param state the id of the saved CPU and device state, or missing
      * @param devices the device reports, for the snapshot types memory and device, and for disks with includeDevices
      */
-    public record Inspected(@JsonUnwrapped Snapshot snapshot, Vms.Made of, String state, JsonNode devices) {
+    public record Inspected(@JsonUnwrapped Snapshot snapshot, Vms.Made of, String state, @DescribedAs(Vms.Device[].class) JsonNode devices) {
         /** Creates the details without CPU and device state. */
         public Inspected(Snapshot snapshot, Vms.Made of) {
             this(snapshot, of, null, null);
@@ -184,7 +184,7 @@ public final class Snapshots {
             String name,
             String message,
             boolean quiesce,
-            String type,
+            @OneOf({"incremental", "full", "disk", "memory", "device"}) String type,
             Integer level,
             String withMemory,
             Boolean includeDevices,

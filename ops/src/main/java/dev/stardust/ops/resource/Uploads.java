@@ -24,7 +24,7 @@ public final class Uploads {
     public static final Operation<Void, Part> GET = Operation.get(
             "/uploads/{upload}/parts",
             Part.class,
-            "Download up to 1 MiB of a file from ?offset=N. The data is empty at the end of the file.");
+            "Download up to 1 MiB of a file from ?offset=N. The data is empty at the end of the file.").withParameter("offset", long.class);
     public static final Operation<Void, State> END = Operation.post(
                     "/uploads/{upload}/end",
                     Void.class,

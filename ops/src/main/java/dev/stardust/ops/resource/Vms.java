@@ -1,5 +1,7 @@
 package dev.stardust.ops.resource;
 
+import dev.stardust.hypervisor.metrics.Latency;
+import dev.stardust.vm.actor.VmState;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -85,9 +87,9 @@ public final class Vms {
             Long workerPid,
             String hypervisor,
             Boolean ready,
-            String health,
+            @OneOf({"", "starting", "healthy", "unhealthy"}) String health,
             Integer exitCode,
-            String state,
+            @OneOf(constants = VmState.class, value = {"lost", "unknown"}) String state,
             String reason,
             String host,
             String hostId,
@@ -239,7 +241,7 @@ public final class Vms {
      * @param address the host address to listen on
      * @param protocol tcp or udp
      */
-    public record Port(String address, int hostPort, int guestPort, String protocol) {}
+    public record Port(String address, int hostPort, int guestPort, @OneOf({"tcp", "udp"}) String protocol) {}
 
     /**
      * A disk of a VM.
@@ -268,7 +270,7 @@ public final class Vms {
     public record CpuSocket(int cpus, int memoryMib) {}
 
     /** The metrics of a virtual device, by name. */
-    public record Metrics(Map<String, Long> counters, Map<String, Long> gauges, JsonNode latencies) {}
+    public record Metrics(Map<String, Long> counters, Map<String, Long> gauges, @DescribedAs(value = Latency.class, map = true) JsonNode latencies) {}
 
     /**
      * A request to resize a VM's memory balloon, the memory that the guest returns to the host.

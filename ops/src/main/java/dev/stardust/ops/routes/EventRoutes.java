@@ -1,5 +1,9 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.ops.api.Call;
+import dev.stardust.ops.resource.EventStream;
+import dev.stardust.cluster.event.Happening;
+import java.util.stream.Stream;
 import dev.stardust.cluster.event.EventDesk;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -23,15 +27,13 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** Handles the API request for events. It merges the event logs of all live hosts in time order. */
+/** Handles the API requests for events. It merges the event logs of all live hosts in time order. */
 final class EventRoutes {
-    private static final Duration TIMEOUT = Duration.ofSeconds(2);
-    private static final Pattern CURSOR_PART = Pattern.compile("([a-z0-9-]{1,60}):([0-9]{1,18})");
 
-    private final Supplier<Member> node;
+    private final Supplier<Member> node; private final HostEventLogs logs;
 
     EventRoutes(Supplier<Member> node) {
-        this.node = node;
+        this.node = node; logs = new HostEventLogs(node);
     }
 
     void addTo(Routes routes) {
@@ -40,29 +42,24 @@ final class EventRoutes {
                 call -> events(
                         call.all("name").stream().findFirst().orElse(""),
                         call.all("after").stream().findFirst().orElse(null)));
-    }
+routes.on(Upkeep.EVENT_STREAM, this::follow);}
+
+private CompletionStage<EventStream> follow(Call<Void> call) {
+// A browser reconnects to the same URL, so the header takes precedence.
+String cursor = Stream.of(EventStream.LAST_ID, "after").flatMap(source -> call.all(source).stream()).filter(value -> !value.isEmpty()).findFirst().orElse(null);
+EventStream stream = new EventFollower(logs, call.all("name").stream().findFirst().orElse(""), cursor);
+return node.get().catalog().shown().thenApply(picture -> stream);
+}
 
     /** @param cursor the number of the last seen event of each host; null for the latest events */
     private CompletionStage<Upkeep.Events> events(String name, String cursor) {
         Member member = node.get();
         Picture picture = member.catalog().now();
-        Map<String, Long> known = read(cursor);
+        Map<String, EventCursor.Position> known = EventCursor.parse(cursor);
         Map<String, CompletableFuture<EventDesk.Page>> pages = new TreeMap<>();
         for (String host : picture.hosts().keySet()) {
-            long after = cursor == null ? -1 : known.getOrDefault(host, 0L);
-            pages.put(
-                    host,
-                    !picture.living().contains(host) || !picture.isUpgraded(host)
-                            ? CompletableFuture.completedFuture(null)
-                            : member.hosts()
-                                    .<EventDesk.Read, EventDesk.Page>ask(
-                                            host,
-                                            EventDesk.NAME,
-                                            TIMEOUT,
-                                            "events",
-                                            replyTo -> new EventDesk.Read(after, name, replyTo))
-                                    .exceptionally(silent -> null)
-                                    .toCompletableFuture());
+            long after = cursor == null ? -1 : known.getOrDefault(host, EventCursor.Position.START).number();
+            pages.put(host, logs.fetch(host, after, name));
         }
         return CompletableFuture.allOf(pages.values().toArray(CompletableFuture[]::new))
                 .thenApply(done -> {
@@ -75,25 +72,15 @@ final class EventRoutes {
                             silent.add(picture.hostName(host));
                             continue;
                         }
-                        known.put(host, page.upTo());
+                        known.put(host, new EventCursor.Position(page.upTo(), 0));
                         more |= cursor != null && page.events().size() == EventDesk.PAGE;
                         page.events()
-                                .forEach(event -> events.add(new Upkeep.Event(
-                                        Instant.ofEpochMilli(event.atMs()).toString(),
-                                        picture.hostName(host),
-                                        event.kind(),
-                                        event.name(),
-                                        event.text(),
-                                        event.by(),
-                                        event.vmId(),
-                                        null)));
+                                .forEach(event -> events.add(describe(event, picture.hostName(host))));
                     }
                     events.sort(Comparator.comparing(event -> Instant.parse(event.time())));
                     return new Upkeep.Events(
                             markEarlierVms(events, member.catalog().now()),
-                            known.entrySet().stream()
-                                    .map(at -> at.getKey() + ":" + at.getValue())
-                                    .collect(Collectors.joining(",")),
+                            EventCursor.format(known),
                             more,
                             silent);
                 });
@@ -131,18 +118,4 @@ final class EventRoutes {
         return marked;
     }
 
-    private static Map<String, Long> read(String cursor) {
-        Map<String, Long> known = new TreeMap<>();
-        for (String place :
-                cursor == null || cursor.isEmpty() || cursor.equals("all") ? new String[0] : cursor.split(",", -1)) {
-            Matcher parts = CURSOR_PART.matcher(place);
-            if (!parts.matches()) {
-                throw new ClusterException(
-                        ErrorCode.USAGE,
-                        "the query parameter 'after' must be 'all' or the cursor from an earlier response");
-            }
-            known.put(parts.group(1), Long.parseLong(parts.group(2)));
-        }
-        return known;
-    }
-}
+static Upkeep.Event describe(Happening event, String hostName) { return new Upkeep.Event(Instant.ofEpochMilli(event.atMs()).toString(), hostName, event.kind(), event.name(), event.text(), event.by(), event.vmId(), null);}}

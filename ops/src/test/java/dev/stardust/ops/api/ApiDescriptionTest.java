@@ -1,5 +1,14 @@
 package dev.stardust.ops.api;
 
+import java.util.ArrayList;
+import dev.stardust.vm.spec.DeploymentSchema;
+import dev.stardust.ops.resource.Deployments;
+import java.nio.file.Files;
+import java.io.IOException;
+import java.util.Map;
+import java.nio.file.Path;
+import java.util.regex.Pattern;
+import java.util.Set;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -20,19 +29,45 @@ import org.junit.jupiter.params.provider.CsvSource;
 class ApiDescriptionTest {
     @Test
     void describesEachOperationAndEveryReferencedSchema() throws Exception {
-        JsonNode api = new ObjectMapper()
-                .readTree(
-                        OpenApi.describe(List.of(Vms.LIST, Vms.GET, Vms.MIGRATE, Images.IMPORT_KERNEL, Guests.INPUT)));
+        JsonNode api = describeAll();
         JsonNode schemas = api.at("/components/schemas");
         assertEquals("vm", api.at("/paths/~1vms~1{vm}/get/parameters/0/name").asText());
         assertEquals("to", schemas.at("/VmsMigrate/required/0").asText());
         assertTrue(schemas.at("/VmsDetails/properties").has("kernel"), "what is in one object is described so");
         assertTrue(schemas.at("/ImagesKernel/properties").has("default"));
         for (JsonNode reference : api.findValues("$ref")) {
-            String name = reference.asText().substring("#/components/schemas/".length());
-            assertTrue(schemas.has(name), name);
-        }
-    }
+            assertTrue(api.at(reference.asText().substring(1)).isObject(), reference.asText());}
+assertEquals(OpenApi.constants().size(), Set.copyOf(api.findValuesAsText("operationId")).size());
+assertEquals("vmsShutDown", api.at("/paths/~1vms~1{vm}~1shut-down/post/operationId").asText());
+}
+
+private static JsonNode describeAll() {
+Routes routes = new Routes().dryRun(Deployments.DEPLOY, Deployments.PLAN);
+OpenApi.constants().keySet().forEach(operation -> routes.on(operation, call -> null));
+return OpenApi.describe(routes);
+}
+
+@Test
+void declaresEachQueryParameterThatASummaryNames() {
+for (JsonNode operation : describeAll().findParents("operationId")) {
+List<String> declared = operation.path("parameters").findValuesAsText("name");
+Pattern.compile("[?&]([A-Za-z-]+)=").matcher(operation.path("summary").asText()).results().forEach(name -> assertTrue(declared.contains(name.group(1)), operation::toString));
+}}
+
+@Test
+void onlyABundlesConfigurationIsAnObjectWithoutFields() {
+List<String> opaque = new ArrayList<>();
+describeAll().at("/components/schemas").properties().forEach(schema -> schema.getValue().path("properties").properties().stream().filter(field -> field.getValue().equals(JsonSchemas.type("object"))).forEach(field -> opaque.add(schema.getKey() + "." + field.getKey())));
+assertEquals(List.of("BundlesContents.vm"), opaque);
+}
+
+@Test
+void describesEachFieldInTheManualOfTheDeploymentFile() throws IOException {
+JsonNode schemas = DeploymentSchema.schemas();
+List<String> fields = Pattern.compile("(?m)^[|] `(?:placement[.])?([A-Za-z]+)`").matcher(Files.readString(Path.of("../docs/reference/deployment-file.md"))).results().map(row -> row.group(1)).toList();
+assertTrue(fields.size() > 90, fields::toString);
+fields.forEach(field -> assertTrue(schemas.findValues("properties").stream().anyMatch(map -> map.has(field)), field));
+}
 
     @ParameterizedTest
     @CsvSource(
@@ -59,6 +94,6 @@ class ApiDescriptionTest {
     }
 
     private static Vms.Migrate read(String body) {
-        return Requests.read(body, Vms.Migrate.class, new UnknownInput(Vms.MIGRATE, false));
+        return Requests.read(body, Vms.Migrate.class, new UnknownInput(Vms.MIGRATE, Map.of()));
     }
 }

@@ -1,5 +1,7 @@
 package dev.stardust.ops.api;
 
+import dev.stardust.ops.resource.Api;
+import java.util.stream.Stream;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -32,7 +34,7 @@ class ApiServerTest {
 
     @BeforeEach
     void start() {
-        Routes routes = new Routes()
+        Routes routes = new Routes().on(Vms.MIGRATE, call -> new CompletableFuture<>())
                 .on(Vms.STOP, call -> {
                     stopped.add(call.word("vm"));
                     return CompletableFuture.completedFuture(new Named(call.word("vm")));
@@ -77,4 +79,13 @@ class ApiServerTest {
         assertEquals("this is no deployment", refused.getMessage());
         assertEquals(ErrorCode.USAGE.exitCode(), refused.exitCode());
     }
+
+@Test
+void listsRunningAndFailedJobs() {
+ApiClient client = new ApiClient(address, TOKEN);
+assertThrows(CliException.class, () -> client.postText("/deployments", "x", Map.of()));
+String id = client.post("/vms/web/migrate", Map.of("to", "b")).path("job").asText();
+assertEquals(List.of("POST /deployments failed USAGE", "POST /vms/web/migrate running null"), Stream.of(client.ask(Api.JOBS, null)).map(job -> job.request() + " " + job.state() + " " + job.code()).toList());
+assertEquals(List.of(id), client.get("/jobs?running=true").findValuesAsText("job"));
+}
 }

@@ -1,5 +1,7 @@
 package dev.stardust.vm.spec;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.function.Supplier;
 import dev.stardust.vm.spec.Node.Entry;
 import dev.stardust.vm.spec.Node.Kind;
 import dev.stardust.vm.spec.Node.ListNode;
@@ -20,6 +22,8 @@ import java.util.regex.Pattern;
  * as its default. {@link #finish} then reports the unknown fields.
  */
 final class FieldReader {
+static final Node EMPTY_MAP = new MapNode(null, List.of());
+
     private static final int MAX_SHOWN = 40;
 
     /** YAML's spellings of true. In a string field they are read as strings. */
@@ -36,7 +40,10 @@ final class FieldReader {
         private final String file;
         private final List<SpecError> list = new ArrayList<>();
 
-        Errors(String file) {
+        /** Receives the requested fields while the schema is derived. Null when a real file is parsed. */
+private final DeploymentSchema schema;
+
+Errors(String file, DeploymentSchema schema) {this.schema = schema;
             this.file = file;
         }
 
@@ -55,7 +62,7 @@ final class FieldReader {
     FieldReader(Errors errors, String path, Node node) {
         this.errors = errors;
         this.path = path;
-        this.at = node.at();
+        this.at = node.at(); if (errors.schema != null) {errors.schema.addMap(path);}
         if (!(node instanceof MapNode map)) {
             errors.add(node.at(), path, "expected a map of fields, got " + describe(node));
             return;
@@ -76,7 +83,7 @@ final class FieldReader {
     }
 
     boolean has(String field) {
-        return entries.containsKey(field);
+        return errors.schema == null ? entries.containsKey(field) : errors.schema.alternative();
     }
 
     /** Records an error at a field, or at the enclosing map if the field is absent. */
@@ -86,7 +93,7 @@ final class FieldReader {
     }
 
     /** Reads a string that matches the pattern. Numbers are accepted as strings. */
-    String text(String field, String otherwise, Pattern pattern, String what) {
+    String text(String field, String otherwise, Pattern pattern, String what) { declare(field, () -> DeploymentSchema.text(pattern, what));
         Node node = take(field);
         if (node == null) {
             return otherwise;
@@ -102,7 +109,7 @@ final class FieldReader {
 
     /** Reads a required string. */
     String requiredText(String field, Pattern pattern, String what) {
-        if (!has(field)) {
+        if (errors.schema != null) {errors.schema.require(path, field);} else if (!has(field)) {
             known.add(field);
             error(field, "missing required field: expected " + what);
             return "";
@@ -110,7 +117,7 @@ final class FieldReader {
         return text(field, "", pattern, what);
     }
 
-    int wholeNumber(String field, int otherwise, int least, int most) {
+    int wholeNumber(String field, int otherwise, int least, int most) { declare(field, () -> DeploymentSchema.type("integer").put("minimum", least).put("maximum", most));
         Node node = take(field);
         if (node == null) {
             return otherwise;
@@ -127,7 +134,7 @@ final class FieldReader {
         return otherwise;
     }
 
-    boolean flag(String field, boolean otherwise) {
+    boolean flag(String field, boolean otherwise) { declare(field, () -> DeploymentSchema.type("boolean"));
         Node node = take(field);
         if (node == null) {
             return otherwise;
@@ -145,7 +152,7 @@ final class FieldReader {
     }
 
     /** A size in MiB. */
-    int sizeMib(String field, int otherwise, int leastMib, int mostMib, String what) {
+    int sizeMib(String field, int otherwise, int leastMib, int mostMib, String what) { declare(field, () -> DeploymentSchema.type("string").put("description", what));
         Node node = take(field);
         if (node == null) {
             return otherwise;
@@ -161,10 +168,7 @@ final class FieldReader {
     }
 
     /** Reads the items of a list. An absent list is empty. */
-    List<Node> list(String field, int most) {
-        Node node = take(field);
-        if (node == null) {
-            return List.of();
+    List<Node> list(String field, int most) { declare(field, () -> DeploymentSchema.list(most, DeploymentSchema.type("string")));Node node = take(field);if (node == null) { return errors.schema == null ? List.of() : List.of(EMPTY_MAP);
         }
         if (!(node instanceof ListNode list)) {
             error(field, "expected a list, got " + describe(node));
@@ -180,7 +184,7 @@ final class FieldReader {
     }
 
     /** Whether the field is present and is a list. */
-    boolean isList(String field) {
+    boolean isList(String field) { if (errors.schema != null) {return errors.schema.alternative();}
         Entry entry = entries.get(field);
         return entry != null && entry.value() instanceof ListNode;
     }
@@ -196,17 +200,17 @@ final class FieldReader {
             } else {
                 error(field, "expected each item to be " + what + ", got " + describe(node));
             }
-        }
+        } declare(field, () -> DeploymentSchema.list(most, DeploymentSchema.text(pattern, what)));
         return texts;
     }
 
     /** Returns a nested map for another reader, or null if the field is absent. */
     Node map(String field) {
-        return take(field);
+        return errors.schema == null ? take(field) : EMPTY_MAP;
     }
 
     /** Reads a map of strings to strings. */
-    Map<String, String> texts(String field, int most, Pattern key, Pattern value, String what) {
+    Map<String, String> texts(String field, int most, Pattern key, Pattern value, String what) { declare(field, () -> DeploymentSchema.type("object").put("maxProperties", most).set("additionalProperties", DeploymentSchema.type("string")));
         Node node = take(field);
         if (node == null) {
             return Map.of();
@@ -244,7 +248,9 @@ final class FieldReader {
         });
     }
 
-    private Node take(String field) {
+    private void declare(String field, Supplier<ObjectNode> schema) { if (errors.schema != null) {errors.schema.addField(path, field, schema.get());}}
+
+private Node take(String field) {
         known.add(field);
         Entry entry = entries.get(field);
         return entry == null ? null : entry.value();
