@@ -81,6 +81,13 @@ class ArchitectureTest {
             .dependOnClassesThat()
             .resideInAnyPackage(PEKKO, RATIS);
 
+    static final ArchRule THE_CLIENT_USES_ONLY_JACKSON = noClasses()
+            .that()
+            .resideInAPackage("dev.stardust.ops.client")
+            .should()
+            .dependOnClassesThat(resideOutsideOfPackages(
+                    "dev.stardust.ops.client", "java..", "javax.net..", "com.fasterxml.jackson.."));
+
     static final ArchRule THE_COMMAND_LINE_LOADS_NO_CLUSTER = noClasses()
             .that()
             .resideInAPackage("dev.stardust.ops.cli..")
@@ -180,7 +187,7 @@ class ArchitectureTest {
                 }
             }
         }
-        assertEquals(Set.of("dev.stardust.ops.resource"), unmarked);
+        assertEquals(Set.of("dev.stardust.ops.client", "dev.stardust.ops.resource"), unmarked);
     }
 
     private static List<JavaClass> product() {

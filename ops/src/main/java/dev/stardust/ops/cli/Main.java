@@ -231,6 +231,7 @@ public final class Main {
         all.put("rebalance", MaintenanceCommands.Rebalance.class);
         all.put("explain", MaintenanceCommands.Explain.class);
         all.put("events", EventsCommand.class);
+        all.put("job", JobCommand.class);
         all.put("prune", MaintenanceCommands.Prune.class);
         all.put("help", HelpCommand.class);
         all.put("generate-completion", CompletionCommand.class);

@@ -1,0 +1,232 @@
+package dev.stardust.ops.client;
+
+import java.time.Duration;
+import java.nio.file.Files;
+import java.io.IOException;
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+import java.util.Map;
+import java.nio.file.Path;
+import java.util.function.Predicate;
+import dev.stardust.ops.client.StardustException.Code;
+
+/**
+ * A client of a Stardust cluster.
+ *
+ * <pre>{@code
+ * StardustClient stardust = StardustClient.fromEnvironment();
+ * stardust.deploy(Path.of("web.yaml"));
+ * stardust.awaitReady("web");
+ * stardust.exec("web", "touch", "/prepared").requireSuccess();
+ * Snapshot prepared = stardust.snapshot("web", "prepared");
+ * Vm copy = stardust.clone(prepared.name(), "copy");
+ * stardust.migrate(copy.name(), "node-2");
+ * }</pre>
+ *
+ * <p>Each method blocks until its operation has finished, or throws a {@link StardustException}. A client is immutable
+ * and thread-safe, and needs no closing. Creating one sends no request.
+ */
+public final class StardustClient {
+    private static final Duration DEFAULT_TIMEOUT = Duration.ofMinutes(10);
+
+    private final Transport transport;
+    private final Duration timeout;
+
+    private StardustClient(Transport transport, Duration timeout) {
+        this.transport = transport;
+        this.timeout = timeout;
+    }
+
+    /**
+     * Creates a client from {@code STARDUST_NODE} and {@code STARDUST_TOKEN_FILE}. Both default to the node on this
+     * machine, whose data directory is {@code STARDUST_DATA}, {@code /var/lib/stardust} or {@code
+     * ~/.local/share/stardust}.
+     */
+    public static StardustClient fromEnvironment() {
+        Map<String, String> environment = System.getenv();
+        String usual = Files.isReadable(Path.of("/var/lib/stardust/token")) ? "/var/lib/stardust" : System.getProperty("user.home") + "/.local/share/stardust";
+        Path data = Path.of(environment.getOrDefault("STARDUST_DATA", usual));
+        Path address = data.resolve("address");
+        return of(
+                environment.getOrDefault("STARDUST_NODE", Files.isReadable(address) ? read(address).strip() : "127.0.0.1:7700"),
+                Path.of(environment.getOrDefault("STARDUST_TOKEN_FILE", data.resolve("token").toString())));
+    }
+
+    /**
+     * Creates a client from a token file. It uses TLS if {@code authority.pem} is in the same directory.
+     *
+     * @param node {@code HOST:PORT} of any node; the prefix {@code https://} requires TLS
+     */
+    public static StardustClient of(String node, Path tokenFile) {
+        Path authority = tokenFile.resolveSibling("authority.pem");
+        return of(node, read(tokenFile), Files.exists(authority) ? authority : null);
+    }
+
+    /**
+     * Creates a client from an API token.
+     *
+     * @param node {@code HOST:PORT} of any node
+     * @param authority the cluster's own CA certificate ({@code authority.pem}), or null for plain HTTP. Any
+     *     certificate that this CA has signed is accepted, whatever its host name.
+     */
+    public static StardustClient of(String node, String token, Path authority) {
+        return new StardustClient(new Transport(node, token.strip(), authority), DEFAULT_TIMEOUT);
+    }
+
+    /** Returns a client with this time limit for each call (default: 10 minutes). */
+    public StardustClient withTimeout(Duration limit) {
+        return new StardustClient(transport, limit);
+    }
+
+    /** Deploys a deployment file, and returns its VMs once they have started. */
+    public List<Vm> deploy(Path file) {
+        return vmsOf(job("/deployments", new Transport.DeploymentFile(file.toString(), read(file))));
+    }
+
+    /** Deploys the text of a deployment file, and returns its VMs once they have started. */
+    public List<Vm> deployYaml(String yaml) {
+        return vmsOf(job("/deployments", new Transport.DeploymentFile("deployment.yaml", yaml)));
+    }
+
+    /** Creates and starts one VM. Its guest may still be booting: see {@link #awaitReady}. */
+    public Vm run(VmConfig config) {
+        return first(vmsOf(job("/vms", config.json())));
+    }
+
+    /** Lists all VMs of the cluster. */
+    public List<Vm> vms() {
+        return List.of(Transport.read(send("GET", "/vms", null), Vm[].class));
+    }
+
+    /** Returns the current state of a VM. */
+    public Vm vm(String name) {
+        return Transport.read(send("GET", path("vms", name), null), Vm.class);
+    }
+
+    /** Waits until a VM's guest agent responds and any health check passes. Fails with CONFLICT if the VM stops. */
+    public Vm awaitReady(String name) {
+        Vm found = await(name, "be ready", vm -> vm.state().isStopped() || (vm.ready() && (vm.health().isEmpty() || vm.health().equals("healthy"))));
+        if (found.state().isStopped()) {
+            throw new StardustException(Code.CONFLICT, "VM " + name + " is not running (" + found.reason() + "): see 'stardust logs " + name + "'");
+        }
+        return found;
+    }
+
+    /** Waits until a VM has stopped. The result has the exit code of its main command. */
+    public Vm awaitStopped(String name) {
+        return await(name, "stop", vm -> vm.state().isStopped());
+    }
+
+    /**
+     * Runs a program in a guest as root, without a shell, and collects up to 64 MiB of output. An exit code other than 0
+     * is not an exception, but a program that cannot start is. A timeout or an interrupt kills the program.
+     */
+    public ExecResult exec(String vm, String... command) {
+        return exec(vm, new byte[0], command);
+    }
+
+    /** Like {@link #exec(String, String...)}, with these bytes as the program's standard input. */
+    public ExecResult exec(String vm, byte[] input, String... command) {
+        if (command.length == 0) {
+            throw new StardustException(Code.USAGE, "exec needs a program to run in VM " + vm);
+        }
+        return new ExecSession(transport, path("vms", vm), new Deadline(timeout, command[0] + " in VM " + vm)).run(List.of(command), input);
+    }
+
+    /** Saves a VM's memory, devices and disks under a new name. A running VM keeps running. */
+    public Snapshot snapshot(String vm, String name) {
+        return Transport.read(job(path("vms", vm) + "/snapshots", Map.of("name", name)), Snapshot.class);
+    }
+
+    /** Restores a VM to one of its snapshots. Its current state is first saved as an automatic snapshot. */
+    public void restore(String vm, String snapshot) {
+        job(path("vms", vm) + "/restore", Map.of("snapshot", snapshot));
+    }
+
+    /** Starts a new VM that continues from a snapshot, or from the current state of another VM. */
+    public Vm clone(String source, String name) {
+        return first(clone(source, List.of(name)));
+    }
+
+    /** Starts up to 1,000 clones of the same state. */
+    public List<Vm> clone(String source, List<String> names) {
+        return vmsOf(job("/clones", Map.of("of", source, "names", names)));
+    }
+
+    /** Live-migrates a VM to another host. */
+    public Migration migrate(String vm, String host) {
+        return Transport.read(job(path("vms", vm) + "/migrate", Map.of("to", host)), Migration.class);
+    }
+
+    /** Shuts a VM down through its guest agent, and waits until it has stopped. The VM keeps its disks. */
+    public Vm shutDown(String vm) {
+        send("POST", path("vms", vm) + "/shut-down", Map.of());
+        return awaitStopped(vm);
+    }
+
+    /** Boots a stopped VM. */
+    public void start(String vm) {
+        send("POST", path("vms", vm) + "/start", Map.of());
+    }
+
+    /** Removes a VM and its disks, even if it is running. Its snapshots and volumes remain. */
+    public void remove(String vm) {
+        send("DELETE", path("vms", vm) + "?force=true", null);
+    }
+
+    /** Removes a snapshot. Its clones keep running. */
+    public void removeSnapshot(String snapshot) {
+        send("DELETE", path("snapshots", snapshot), null);
+    }
+
+    /** Removes a deployment and its VMs, even if they are running. Its volumes remain. */
+    public void removeDeployment(String deployment) {
+        String path = path("deployments", deployment);
+        transport.job("DELETE", path + "?force=true", null, new Deadline(timeout, "DELETE " + path));
+    }
+
+    private Vm await(String name, String goal, Predicate<Vm> reached) {
+        Deadline deadline = new Deadline(timeout, "VM " + name + " to " + goal);
+        while (true) {
+            Vm vm = Transport.read(transport.send("GET", path("vms", name), null, deadline), Vm.class);
+            if (reached.test(vm)) {
+                return vm;
+            }
+            deadline.pause();
+        }
+    }
+
+    private JsonNode send(String method, String path, Object body) {
+        return transport.send(method, path, body, new Deadline(timeout, method + " " + path));
+    }
+
+    private JsonNode job(String path, Object body) {
+        return transport.job("POST", path, body, new Deadline(timeout, "POST " + path));
+    }
+
+    private static List<Vm> vmsOf(JsonNode plan) {
+        return List.of(Transport.read(plan.path("vms"), Vm[].class));
+    }
+
+    private static Vm first(List<Vm> started) {
+        if (started.isEmpty()) {
+            throw new StardustException(Code.NOT_FOUND, "the VM was started, but has already been removed");
+        }
+        return started.get(0);
+    }
+
+    private static String path(String collection, String name) {
+        if (!name.matches("[\\w-][\\w.-]*")) {
+            throw new StardustException(Code.USAGE, "invalid name '" + name + "': use letters, digits and -");
+        }
+        return "/" + collection + "/" + name;
+    }
+
+    private static String read(Path file) {
+        try {
+            return Files.readString(file);
+        } catch (IOException e) {
+            throw new StardustException(Code.USAGE, "cannot read " + file + ": check its path and permissions", e);
+        }
+    }
+}

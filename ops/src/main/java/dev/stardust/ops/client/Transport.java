@@ -1,0 +1,188 @@
+package dev.stardust.ops.client;
+
+import java.security.cert.CertificateFactory;
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import java.nio.file.Files;
+import java.security.GeneralSecurityException;
+import java.net.HttpURLConnection;
+import javax.net.ssl.HttpsURLConnection;
+import java.io.IOException;
+import java.io.InputStream;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.core.JsonProcessingException;
+import java.security.KeyStore;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.OutputStream;
+import java.nio.file.Path;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLSocketFactory;
+import java.net.SocketTimeoutException;
+import java.nio.charset.StandardCharsets;
+import javax.net.ssl.TrustManagerFactory;
+import java.net.URLEncoder;
+import dev.stardust.ops.client.StardustException.Code;
+import com.fasterxml.jackson.databind.MapperFeature;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.security.cert.Certificate;
+
+/**
+ * Sends requests to one node. It uses {@code HttpURLConnection}, which needs no closing and can check a certificate
+ * against the cluster's CA without a host name. Thread-safe.
+ */
+final class Transport {
+    static final ObjectMapper JSON = JsonMapper.builder()
+            .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+            .enable(DeserializationFeature.READ_UNKNOWN_ENUM_VALUES_USING_DEFAULT_VALUE)
+            .enable(MapperFeature.ACCEPT_CASE_INSENSITIVE_ENUMS)
+            .build();
+
+    private static final int CONNECT_TIMEOUT_MS = 5_000;
+
+    private final String address;
+    private final String token;
+    private final SSLSocketFactory tls;
+
+    /** Uses plain HTTP if {@code authority} is null. */
+    Transport(String address, String token, Path authority) {
+        this.address = address.replaceFirst("^https://", "");
+        if (!isHostAndPort(this.address)) {
+            throw new StardustException(Code.USAGE, "the node's address must be HOST:PORT, not '" + address + "'");
+        }
+        if (authority == null && !this.address.equals(address)) {
+            throw new StardustException(Code.USAGE, address + " needs the cluster's CA certificate: copy authority.pem from a node's data directory");
+        }
+        if (!token.matches("[ -~]+")) {
+            throw new StardustException(Code.USAGE, "the API token must be one line of text, as in a node's token file");
+        }
+        this.token = token;
+        tls = authority == null ? null : trusting(authority);
+    }
+
+    private static boolean isHostAndPort(String address) {
+        try {
+            URI uri = new URI("http://" + address);
+            return address.equals(uri.getHost() + ":" + uri.getPort()) && uri.getPort() <= 0xffff;
+        } catch (URISyntaxException e) {
+            return false;
+        }
+    }
+
+    private static SSLSocketFactory trusting(Path authority) {
+        try (InputStream in = Files.newInputStream(authority)) {
+            Certificate certificate = CertificateFactory.getInstance("X.509").generateCertificate(in);
+            KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
+            store.load(null, null);
+            store.setCertificateEntry("authority", certificate);
+            TrustManagerFactory trust = TrustManagerFactory.getInstance("PKIX");
+            trust.init(store);
+            SSLContext context = SSLContext.getInstance("TLS");
+            context.init(null, trust.getTrustManagers(), null);
+            return context.getSocketFactory();
+        } catch (IOException | GeneralSecurityException e) {
+            throw new StardustException(Code.USAGE, "cannot read the CA certificate " + authority + ": copy authority.pem from a node's data directory", e);
+        }
+    }
+
+    /** A request body that is a deployment file instead of JSON. */
+    record DeploymentFile(String name, String text) {}
+
+    /** Sends a request once, and returns its response. {@code body} is null except for a POST. */
+    JsonNode send(String method, String path, Object body, Deadline deadline) {
+        try {
+            HttpURLConnection http = open(method, path, deadline);
+            byte[] bytes = body == null ? null : prepareBody(http, body);
+            http.connect();
+            try {
+                if (bytes != null) {
+                    try (OutputStream out = http.getOutputStream()) {
+                        out.write(bytes);
+                    }
+                }
+                return response(http);
+            } catch (SocketTimeoutException e) {
+                throw deadline.expired();
+            }
+        } catch (IOException e) {
+            String remedy = e instanceof SSLException
+                    ? "check that the node uses TLS, and that the CA certificate is from its cluster"
+                    : "check the address, and that the node is running";
+            throw new StardustException(Code.UNREACHABLE, "cannot reach the node at " + address + " (" + e.getMessage() + "): " + remedy, e);
+        }
+    }
+
+    /** Starts a job and returns its result. */
+    JsonNode job(String method, String path, Object body, Deadline deadline) {
+        String poll = "/jobs/" + escape(send(method, path, body, deadline).path("job").asText()) + "?waitMs=1000";
+        while (true) {
+            JsonNode job = send("GET", poll, null, deadline);
+            switch (job.path("state").asText()) {
+                case "done" -> {
+                    return job.path("result");
+                }
+                case "failed" -> throw StardustException.of(job);
+                default -> deadline.pause(); // An older node ignores waitMs.
+            }
+        }
+    }
+
+    private HttpURLConnection open(String method, String path, Deadline deadline) throws IOException {
+        URI uri = URI.create((tls == null ? "http://" : "https://") + address + "/v1" + path);
+        HttpURLConnection http = (HttpURLConnection) uri.toURL().openConnection();
+        if (http instanceof HttpsURLConnection https) {
+            https.setSSLSocketFactory(tls);
+            https.setHostnameVerifier((name, session) -> true); // The cluster's CA signs only its own nodes.
+        }
+        http.setInstanceFollowRedirects(false);
+        http.setConnectTimeout(Math.min(CONNECT_TIMEOUT_MS, deadline.remainingMs()));
+        http.setReadTimeout(deadline.remainingMs());
+        http.setRequestMethod(method);
+        http.setRequestProperty("Authorization", "Bearer " + token);
+        http.setRequestProperty("X-Stardust-User", escape(System.getProperty("user.name", "")));
+        return http;
+    }
+
+    private static byte[] prepareBody(HttpURLConnection http, Object body) throws IOException {
+        byte[] bytes;
+        if (body instanceof DeploymentFile file) {
+            http.setRequestProperty("Content-Type", "application/yaml; charset=utf-8");
+            http.setRequestProperty("X-File-Name", escape(file.name()));
+            bytes = file.text().getBytes(StandardCharsets.UTF_8);
+        } else {
+            http.setRequestProperty("Content-Type", "application/json");
+            bytes = JSON.writeValueAsBytes(body);
+        }
+        http.setDoOutput(true);
+        http.setFixedLengthStreamingMode(bytes.length); // Also keeps the JDK from repeating a failed POST.
+        return bytes;
+    }
+
+    private JsonNode response(HttpURLConnection http) throws IOException {
+        int status = http.getResponseCode();
+        if (status == HttpURLConnection.HTTP_UNAUTHORIZED) {
+            throw new StardustException(Code.REFUSED, "the node at " + address + " rejects the API token: use the token file of its cluster");
+        }
+        try (InputStream in = status < 400 ? http.getInputStream() : http.getErrorStream()) {
+            boolean json = in != null && String.valueOf(http.getContentType()).startsWith("application/json");
+            JsonNode body = json ? JSON.readTree(in.readAllBytes()) : JSON.missingNode();
+            if (status < 300 && body.isContainerNode()) {
+                return body;
+            }
+            throw body.hasNonNull("message") ? StardustException.of(body) : new StardustException(Code.INTERNAL, "unexpected response from " + address + " (HTTP " + status + "): check that it is a Stardust node");
+        }
+    }
+
+    static <T> T read(JsonNode json, Class<T> type) {
+        try {
+            return JSON.treeToValue(json, type);
+        } catch (JsonProcessingException e) {
+            throw new StardustException(Code.INTERNAL, "cannot parse the node's response: " + e.getMessage(), e);
+        }
+    }
+
+    static String escape(String text) {
+        return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20");
+    }
+}

@@ -1,0 +1,47 @@
+package dev.stardust.ops.client;
+
+import java.util.Map;
+import com.fasterxml.jackson.annotation.JsonEnumDefaultValue;
+
+/**
+ * The state of a VM at the time of a request.
+ *
+ * @param reason why the VM is in this state, or empty
+ * @param host the name of its host
+ * @param ready whether its guest agent responds
+ * @param health {@code starting}, {@code healthy} or {@code unhealthy}; empty without a health check
+ * @param exitCode the exit code of its main command, or null if that is unknown
+ * @param deployment the name of its deployment, or empty
+ */
+public record Vm(String name, State state, String reason, String host, int memoryMib, boolean ready, String health, Integer exitCode, String deployment, Map<String, String> labels) {
+    public Vm {
+        health = health == null ? "" : health;
+        labels = labels == null ? Map.of() : Map.copyOf(labels);
+    }
+
+    /** The lifecycle states of a VM. */
+    public enum State {
+        STARTING,
+        RUNNING,
+        /** The VM is migrating from its host. */
+        OUTGOING,
+        /** The VM is migrating to its host. */
+        INCOMING,
+        STOPPING,
+        /** The VM was stopped, or its main command exited. */
+        STOPPED,
+        /** The guest powered off. */
+        ENDED,
+        FAILED,
+        /** The VM's host is dead. */
+        LOST,
+        /** The VM's host does not respond, or reports a state that this client does not know. */
+        @JsonEnumDefaultValue
+        UNKNOWN;
+
+        /** Returns whether this is {@link #STOPPED}, {@link #ENDED} or {@link #FAILED}. */
+        public boolean isStopped() {
+            return this == STOPPED || this == ENDED || this == FAILED;
+        }
+    }
+}

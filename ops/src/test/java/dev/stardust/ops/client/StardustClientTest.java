@@ -1,0 +1,93 @@
+package dev.stardust.ops.client;
+
+import org.junit.jupiter.api.AfterAll;
+import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.api.ApiServer;
+import dev.stardust.cluster.security.Authority;
+import org.junit.jupiter.api.BeforeAll;
+import java.util.concurrent.CompletableFuture;
+import dev.stardust.ops.api.Door;
+import java.time.Duration;
+import java.nio.file.Files;
+import java.io.IOException;
+import java.time.Instant;
+import dev.stardust.ops.demo.LocalCluster;
+import java.util.Map;
+import java.util.Optional;
+import java.nio.file.Path;
+import dev.stardust.ops.api.Routes;
+import javax.net.ssl.SSLContext;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.Test;
+import dev.stardust.ops.resource.Vms;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import dev.stardust.cluster.security.Credentials;
+import dev.stardust.ops.client.StardustException.Code;
+import org.junit.jupiter.api.function.Executable;
+
+/** Tests TLS and failures against a server with scripted handlers. PortableApiTest uses real nodes. */
+class StardustClientTest {
+    private static final Authority AUTHORITY = Authority.make("test", Instant.now());
+    private static ApiServer server;
+    private static String address;
+
+    @BeforeAll
+    static void start() {
+        Routes routes = new Routes()
+            .on(Vms.GET, call -> CompletableFuture.completedStage(Api.JSON.convertValue(Map.of("name", "web", "state", call.word("vm"), "reason", "kernel panic"), Vms.Details.class)))
+            .on(Vms.MIGRATE, call -> new CompletableFuture<>());
+        SSLContext tls = new Credentials(AUTHORITY, "node.invalid", Instant::now).context();
+        server = new ApiServer(routes, new Door() {
+            @Override
+            public String token() {return "secret";}
+
+            @Override
+            public Optional<SSLContext> tls() {return Optional.of(tls);}
+        });
+        int port = LocalCluster.freePortBase(1);
+        server.start("127.0.0.1", port);
+        address = "127.0.0.1:" + port;
+    }
+
+    @AfterAll
+    static void stop() {server.close();}
+
+    private static void fails(Code code, String phrase, Executable call) {
+        StardustException e = assertThrows(StardustException.class, call);
+        assertEquals(code, e.code(), e.getMessage());
+        assertTrue(e.getMessage().contains(phrase), e.getMessage());
+    }
+
+    @Test
+    void trustsOnlyTheCertificateNextToTheToken(@TempDir Path directory) throws IOException {
+        Path token = Files.writeString(directory.resolve("token"), "secret\n");
+        fails(Code.USAGE, "authority.pem", () -> StardustClient.of("https://" + address, token));
+        Path authority = Files.writeString(directory.resolve("authority.pem"), AUTHORITY.publicText());
+        assertEquals(Vm.State.RUNNING, StardustClient.of("https://" + address, token).vm("running").state());
+        fails(Code.REFUSED, "token", () -> StardustClient.of(address, "wrong", authority).migrate("web", "b"));
+        Files.writeString(authority, Authority.make("other", Instant.now()).publicText());
+        fails(Code.UNREACHABLE, "CA certificate", () -> StardustClient.of(address, token).vm("running"));
+    }
+
+    @Test
+    void waitingEndsOnFailureTimeoutAndInterrupt() {
+        StardustClient client = StardustClient.of(address, "secret", null);
+        assertEquals(Vm.State.UNKNOWN, client.vm("newer").state());
+        fails(Code.CONFLICT, "kernel panic", () -> client.awaitReady("failed"));
+        StardustClient impatient = client.withTimeout(Duration.ofMillis(200));
+        fails(Code.TIMEOUT, "to be ready", () -> impatient.awaitReady("starting"));
+        fails(Code.TIMEOUT, "migrate", () -> impatient.migrate("web", "b"));
+        Thread.currentThread().interrupt();
+        fails(Code.INTERRUPTED, "to stop", () -> client.awaitStopped("running"));
+        assertTrue(Thread.interrupted());
+    }
+
+    @Test
+    void rejectsInvalidArguments() {
+        fails(Code.USAGE, "HOST:PORT", () -> StardustClient.of(address + "/v1", "secret", null));
+        fails(Code.USAGE, "one line", () -> StardustClient.of(address, "a\nb", null));
+        fails(Code.USAGE, "invalid name", () -> StardustClient.of(address, "secret", null).remove("web/migrate"));
+    }
+}
