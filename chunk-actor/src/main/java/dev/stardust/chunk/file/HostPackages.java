@@ -8,8 +8,10 @@ import java.util.Map;
 /**
  * Builds the package install command that an error message suggests, for this host's package manager. Callers name the
  * Debian package, and this class translates the name for other distributions.
+ *
+ * <p>Internal: not part of the supported API.
  */
-final class HostPackages {
+public final class HostPackages {
     private static final Path PROGRAMS = Path.of("/usr/bin");
 
     private static final List<Manager> MANAGERS = List.of(
@@ -35,7 +37,7 @@ final class HostPackages {
     private record Manager(String program, String verb, Map<String, String> names) {}
 
     /** Returns the command that installs the equivalent of a Debian package. */
-    static String install(String debianPackage) {
+    public static String install(String debianPackage) {
         return install(debianPackage, PROGRAMS);
     }
 

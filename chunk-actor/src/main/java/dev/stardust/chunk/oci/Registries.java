@@ -1,5 +1,6 @@
 package dev.stardust.chunk.oci;
 
+import java.util.Objects;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import java.util.ArrayList;
@@ -83,5 +84,18 @@ public final class Registries {
                             + " settings");
         }
         return new Source(image.registry(), image.repository(), isPlain);
+    }
+
+    @Override
+    public boolean equals(Object other) {
+        return other instanceof Registries that
+                && Objects.equals(standard, that.standard)
+                && mirrors.equals(that.mirrors)
+                && plain.equals(that.plain);
+    }
+
+    @Override
+    public int hashCode() {
+        return Objects.hash(standard, mirrors, plain);
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.ops.api;
 
+import dev.stardust.ops.resource.Checks;
 import dev.stardust.vm.spec.DeploymentSchema;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.resource.EventStream;
@@ -40,7 +41,7 @@ final class OpenApi {
     private static final String JSON = "application/json";
 
     /** The classes whose constants name the operations: {@code Vms.SHUT_DOWN} has the id {@code vmsShutDown}. */
-    private static final List<Class<?>> RESOURCES = List.of(Api.class, Bundles.class, Clusters.class, Deployments.class, GuestGc.class, Guests.class, Images.class, Memories.class, Nodes.class, Resizes.class, SecureBoot.class, Snapshots.class, Upkeep.class, Uploads.class, Vms.class, Volumes.class);
+    private static final List<Class<?>> RESOURCES = List.of(Api.class, Bundles.class, Checks.class, Clusters.class, Deployments.class, GuestGc.class, Guests.class, Images.class, Memories.class, Nodes.class, Resizes.class, SecureBoot.class, Snapshots.class, Upkeep.class, Uploads.class, Vms.class, Volumes.class);
 
     private final Routes routes;
     private final JsonSchemas schemas;

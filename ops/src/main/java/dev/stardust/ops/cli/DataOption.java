@@ -13,7 +13,9 @@ final class DataOption {
                     + " ~/.local/share/stardust for other users).")
     private Path data;
 
-    Path path() {
+    boolean isGiven() { return data != null; }
+
+Path path() {
         return data != null ? data : DataFolder.defaultPath();
     }
 

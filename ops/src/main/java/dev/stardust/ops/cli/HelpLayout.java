@@ -26,7 +26,7 @@ final class HelpLayout {
     private record Group(String heading, String names) {}
 
     private static final List<Group> COMMAND_GROUPS = List.of(
-            new Group("Get started", "up down demo help generate-completion"),
+            new Group("Get started", "up down doctor demo help generate-completion"),
             new Group("Run VMs", "run exec attach console cp stop start restart kill wait rm update device balloon gc"),
             new Group("Observe VMs", "ps inspect logs port top stats events job explain"),
             new Group("Save and copy VMs", "snapshot clone reset memory base pack bundle"),

@@ -186,6 +186,7 @@ public final class Main {
         Map<String, Class<?>> all = new LinkedHashMap<>();
         all.put("up", UpCommand.class);
         all.put("down", DownCommand.class);
+        all.put("doctor", DoctorCommand.class);
         all.put("demo", demoCommand());
         all.put("node", NodeCommand.class);
         all.put("cluster", ClusterCommand.class);

@@ -54,6 +54,15 @@ final class NodeOptions {
                 && defaultTokenFile().toAbsolutePath().normalize().equals(tokenFile.normalize());
     }
 
+    boolean hasOptions() {
+        return node != null || tokenFile != null;
+    }
+
+    /** Returns the options for another node of the same cluster. */
+    NodeOptions at(String address) {
+        return new NodeOptions(address, tokenFile);
+    }
+
     private String defaultNode() {
         String named = CliContext.current().variable("STARDUST_NODE");
         if (named != null) {

@@ -137,18 +137,7 @@ final class VmRuntime {
     static CompletionStage<Hypervisors> probeHypervisors(Settings settings, ExecutorService blocking)
             throws IOException {
         Path folder = Files.createDirectories(DataLayout.kvmProbe(settings.data()));
-        return CompletableFuture.supplyAsync(() -> findHypervisors(settings, folder), blocking);
-    }
-
-    private static Hypervisors findHypervisors(Settings settings, Path folder) {
-        List<String> options = new ArrayList<>(WorkerSettings.DEFAULT_JAVA_OPTIONS);
-        options.addAll(Installation.readingArchive(Installation.Jvm.WORKER));
-        return Hypervisors.find(
-                settings.hypervisor(),
-                () -> settings.hypervisor() == Hypervisor.KVM
-                        ? KvmSupport.find(folder)
-                        : KvmProof.run(folder, options, System.getProperty("java.class.path")),
-                settings.accelerator());
+        return CompletableFuture.supplyAsync(() -> HostProbes.hypervisors(settings, folder), blocking);
     }
 
     /** Deletes the leftovers of VMs that no longer run, and takes over the VMs that still do. */
@@ -194,10 +183,7 @@ final class VmRuntime {
     }
 
     private HostNetwork network(HostAddress self) throws IOException {
-        // Each node on a host needs its own bridge. Only the node on the default ports uses the default name.
-        String bridge = self.httpPort() == Settings.DEFAULT_PORT_BASE
-                ? NetworkSettings.DEFAULT_BRIDGE
-                : NetworkSettings.DEFAULT_BRIDGE + self.httpPort();
+        String bridge = HostProbes.bridge(self.httpPort());
         return new HostNetwork(
                 new NetworkSettings(
                         hostId,

@@ -1,5 +1,7 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.ops.resource.Checks;
+import dev.stardust.ops.setup.HostChecks;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -55,7 +57,8 @@ final class NodeService implements AutoCloseable {
         TlsSwitch tlsSwitch = new TlsSwitch(session, keys, installer, recoveries);
         Named self = new Named(settings.name());
         routes.on(Nodes.SELF, call -> CompletableFuture.completedFuture(self()))
-                .on(Nodes.INIT, call -> init(call.is("secure")))
+                .on(Checks.HOST, call -> runInBackground(() -> HostChecks.inNode(settings, session.currentMember().map(Member::hypervisors))))
+.on(Nodes.INIT, call -> init(call.is("secure")))
                 .on(Nodes.JOIN, call -> join(call.body()))
                 .on(
                         Clusters.METRICS_TOKEN,

@@ -9,7 +9,7 @@ import java.util.List;
 
 /** The package's systemd service, which runs the node of the system's data directory. */
 final class SystemService {
-    private static final Path DATA = Path.of("/var/lib/stardust");
+    static final Path DATA = Path.of("/var/lib/stardust");
 
     private SystemService() {}
 

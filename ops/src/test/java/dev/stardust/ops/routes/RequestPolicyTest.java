@@ -1,5 +1,6 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.ops.resource.Checks;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
@@ -36,7 +37,7 @@ class RequestPolicyTest {
         for (Class<?> resource : List.of(
                 Api.class,
                 Bundles.class,
-                Clusters.class,
+                Checks.class, Clusters.class,
                 Deployments.class,
                 Guests.class,
                 Images.class,

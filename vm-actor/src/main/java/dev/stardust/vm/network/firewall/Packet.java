@@ -24,7 +24,10 @@ record Packet(
         return new Packet("input", bridge, "", "udp", 68, 67, "BROADCAST", Set.of("NEW"));
     }
 
-    /** A guest's DNS query. */
+    /** Another host's first packet to a port of the node. */
+static Packet toNode(String device, String protocol, int port) { return new Packet("input", device, "", protocol, ANY_PORT, port, "LOCAL", Set.of("NEW")); }
+
+/** A guest's DNS query. */
     static Packet dns(String bridge) {
         return new Packet("input", bridge, "", "udp", ANY_PORT, 53, "LOCAL", Set.of("NEW"));
     }

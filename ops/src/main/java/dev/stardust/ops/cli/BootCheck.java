@@ -1,0 +1,140 @@
+package dev.stardust.ops.cli;
+
+import java.util.ArrayList;
+import java.util.concurrent.atomic.AtomicReference;
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import java.util.Map;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.local.Polling;
+import java.util.concurrent.TimeUnit;
+import java.util.UUID;
+import dev.stardust.ops.resource.Checks.Finding;
+
+/** Boots a small Linux on each hypervisor of a host for {@code stardust doctor}, and removes the VM again. */
+final class BootCheck {
+    private static final int REMOVE_TIMEOUT_MS = 60_000;
+    private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(200);
+
+    private final ApiClient client;
+    private final Nodes.Self host;
+    private final int timeoutS;
+    private final String up;
+
+    /** @param up the {@code stardust up} command for the host */
+    BootCheck(ApiClient client, Nodes.Self host, int timeoutS, String up) {
+        this.client = client;
+        this.host = host;
+        this.timeoutS = timeoutS;
+        this.up = up;
+    }
+
+    List<Finding> run() {
+        if (!UpCommand.hasImage(client)) {
+            return List.of(Finding.warning("boot", "not checked: there is no image " + UpCommand.IMAGE, up));
+        }
+        List<Finding> findings = new ArrayList<>();
+        if (host.hypervisors().kvm().usable()) {
+            findings.add(judge("kvm", boot("kvm")));
+        }
+        if (host.hypervisors().qemu().usable()) {
+            findings.add(judge("qemu", boot("qemu")));
+        }
+        return findings;
+    }
+
+    /** @param failure why Linux did not boot, or an empty string if it did */
+    Finding judge(String hypervisor, String failure) {
+        String check = "boot-" + hypervisor;
+        if (failure.isEmpty()) {
+            return Finding.ok(check, "Linux boots and runs a command");
+        }
+        if (failure.contains("drain")) {
+            return Finding.warning(check, "not checked: " + failure, "stardust node ready " + host.name());
+        }
+        if (hypervisor.equals("qemu")) {
+            boolean emulated = host.hypervisors().qemu().accelerator().equals("tcg");
+            return Finding.error(check, "Linux does not boot on QEMU: " + failure,
+                    emulated ? "stardust run --name boot-test --hypervisor qemu --host " + host.name() + " busybox true; stardust logs boot-test" : up + " --accel tcg");
+        }
+        String message = "Linux does not boot on Stardust's VMM: " + failure + ". ";
+        String fix = up + " --hypervisor qemu";
+        return host.hypervisors().linux().equals("qemu")
+                ? Finding.warning(check, message + "Linux guests already fall back to QEMU; the fix makes all guests use it", fix)
+                : Finding.error(check, message + "Fall back to QEMU for one VM with 'stardust run --hypervisor qemu', or to its emulation for all VMs with the fix", fix);
+    }
+
+    private String boot(String hypervisor) {
+        String name = "doctor-" + UUID.randomUUID().toString().substring(0, 8);
+        AtomicReference<JsonNode> job = new AtomicReference<>();
+        Thread hook = new Thread(() -> remove(name, job), "remove-doctor-vm");
+        try {
+            Runtime.getRuntime().addShutdownHook(hook);
+        } catch (IllegalStateException e) {
+            return "interrupted";
+        }
+        try {
+            synchronized (this) {
+                job.set(client.post("/vms", Map.of("name", name, "image", UpCommand.IMAGE, "host", host.name(), "hypervisor", hypervisor,
+                        "command", List.of("true"),
+                        // A fixed MAC address rules out a cached boot, which would skip the kernel's start.
+                        "networks", List.of(Map.of("type", "nat", "mac", "02:53:" + name.substring("doctor-".length()).replaceAll("..(?!$)", "$0:"))))));
+            }
+            return awaitExit(name, job.get());
+        } catch (CliException e) {
+            return e.getMessage();
+        } finally {
+            remove(name, job);
+            try {
+                Runtime.getRuntime().removeShutdownHook(hook);
+            } catch (IllegalStateException e) {
+                // The process is exiting.
+            }
+        }
+    }
+
+    private String awaitExit(String name, JsonNode job) {
+        long deadlineNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(timeoutS);
+        while (System.nanoTime() - deadlineNs < 0) {
+            JsonNode state = state(job);
+            if (state.path("state").asText().equals("failed")) {
+                return state.path("message").asText();
+            }
+            if (!state.path("state").asText().equals("running")) {
+                JsonNode vm = client.get("/vms/" + name);
+                if (StoppedStates.has(vm.path("state").asText())) {
+                    return vm.path("exitCode").asInt(-1) == 0 ? "" : "the VM is " + vm.path("state").asText() + " (" + vm.path("reason").asText() + ")";
+                }
+            }
+            LockSupport.parkNanos(POLL_NS);
+        }
+        return "the guest did not finish within " + timeoutS + " s";
+    }
+
+    private JsonNode state(JsonNode job) {
+        return client.get("/jobs/" + ApiClient.escape(job.path("job").asText()));
+    }
+
+    /** Repeats while the job runs, because the job may not have created the VM yet. */
+    private synchronized void remove(String name, AtomicReference<JsonNode> job) {
+        JsonNode started = job.getAndSet(null);
+        try {
+            Polling.await("VM " + name + " is removed", REMOVE_TIMEOUT_MS, () -> started == null || tryRemove(name, started));
+        } catch (IllegalStateException e) {
+            CliContext.current().err().println("stardust: " + e.getMessage() + ". Run 'stardust rm --force " + name + "'");
+        }
+    }
+
+    private boolean tryRemove(String name, JsonNode job) {
+        boolean finished = !state(job).path("state").asText().equals("running");
+        try {
+            client.delete("/vms/" + name + "?force=true");
+        } catch (CliException e) {
+            if (e.exitCode() != CliException.NOT_FOUND) {
+                throw e;
+            }
+        }
+        return finished;
+    }
+}

@@ -1,0 +1,163 @@
+package dev.stardust.ops.cli;
+
+import java.util.ArrayList;
+import dev.stardust.ops.setup.BackgroundNode;
+import java.util.concurrent.Callable;
+import dev.stardust.ops.resource.Checks;
+import picocli.CommandLine.Model.CommandSpec;
+import dev.stardust.vm.layout.DataLayout;
+import java.nio.file.Files;
+import dev.stardust.ops.setup.HostChecks;
+import dev.stardust.hypervisor.libc.HostSystem;
+import java.io.IOException;
+import java.util.List;
+import picocli.CommandLine.Mixin;
+import dev.stardust.ops.setup.NodeConfig;
+import dev.stardust.ops.resource.Nodes;
+import picocli.CommandLine.Option;
+import java.io.PrintWriter;
+import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.ops.setup.ShellText;
+import picocli.CommandLine.Spec;
+import dev.stardust.ops.resource.Checks.Finding;
+import picocli.CommandLine.Command;
+@Command(
+        name = "doctor",
+        mixinStandardHelpOptions = true,
+        description = {
+            "Check this host and its cluster, and print fixes.",
+            "Checks KVM, QEMU, permissions, ports, firewall, disk, clock, certificates, versions and copies of chunks, and boots a small Linux on each hypervisor of the node. Without a node, checks only this host. Exits with 6 if a check reports an error."
+        },
+        footer = {"stardust doctor", "stardust doctor --no-boot -o json"})
+final class DoctorCommand implements Callable<Integer> {
+    private static final String THIS_MACHINE = "this machine";
+
+    /** @param host where the fix must run; empty for a finding about the whole cluster */
+    record Row(String host, String check, String status, String message, String fix) {}
+
+    @Option(names = "--no-boot", description = "Skip the Linux boots.")
+    private boolean noBoot;
+
+    @Option(names = "--boot-timeout", paramLabel = "TIME", defaultValue = "2m", description = "Wait this long for each boot, such as 30s or 5m (default: 2m).")
+    private String bootTimeout;
+
+    @Mixin
+    private DataOption data;
+
+    @Mixin
+    private NodeOptions node;
+
+    @Mixin
+    private OutputOptions output;
+
+    @Spec
+    private CommandSpec spec;
+
+    private final List<Row> rows = new ArrayList<>();
+    private int bootTimeoutS;
+
+    @Override
+    public Integer call() throws IOException {
+        bootTimeoutS = Units.seconds("--boot-timeout", bootTimeout);
+        if (!HostSystem.IS_LINUX || node.hasOptions() || (!data.isGiven() && CliContext.current().variable("STARDUST_NODE") != null)) {
+            checkNode(node, "stardust up  # on that host");
+        } else {
+            checkThisMachine(new BackgroundNode(data.path()));
+        }
+        output.print(spec.commandLine().getOut(), rows, this::show);
+        return count("error") == 0 ? 0 : CliException.REFUSED;
+    }
+
+    private void checkThisMachine(BackgroundNode local) throws IOException {
+        NodeConfig config;
+        try {
+            config = local.config();
+        } catch (IllegalArgumentException | IOException e) {
+            add(THIS_MACHINE, Finding.error("settings", e.getMessage(), "${EDITOR:-vi} " + ShellText.quote(DataLayout.settings(local.data()))));
+            return;
+        }
+        String sudo = local.isService() ? "sudo " : "";
+        boolean stopped = !local.isRunning();
+        if (stopped) {
+            add(THIS_MACHINE, Finding.warning("node", "no node is running, so the cluster and the Linux boots are not checked", sudo + data.command("up")));
+        } else if (local.isService() && !Files.isReadable(config.tokenFile())) {
+            add(THIS_MACHINE, Finding.error("permissions", "this user cannot read " + config.tokenFile(), "sudo usermod -aG stardust \"$USER\" && newgrp stardust"));
+            return;
+        } else if (checkNode(new NodeOptions(config.address(), config.tokenFile()), sudo + data.command("down") + " && " + sudo + data.command("up"))) {
+            return;
+        }
+        HostChecks.outsideNode(config, stopped).forEach(finding -> add(THIS_MACHINE, finding));
+    }
+
+    /** Returns whether the node responded. */
+    private boolean checkNode(NodeOptions options, String fix) {
+        ApiClient client;
+        Nodes.Self self;
+        try {
+            client = options.client();
+            self = client.ask(Nodes.SELF, null);
+        } catch (CliException e) {
+            if (e.exitCode() == CliException.USAGE) {
+                throw e;
+            }
+            add(THIS_MACHINE, Finding.error("node", e.getMessage(), fix));
+            return false;
+        }
+        ClusterChecks.ofHost(() -> client.ask(Checks.HOST, null)).forEach(finding -> add(self.name(), finding));
+        if (self.state().equals("standby")) {
+            add(self.name(), Finding.error("node", "the node is in no cluster", data.command("up")));
+            return true;
+        }
+        try {
+            checkCluster(options, client, self);
+        } catch (CliException e) {
+            add("", Finding.error("quorum", e.getMessage(), ClusterChecks.noMajority().fix()));
+        }
+        return true;
+    }
+
+    private void checkCluster(NodeOptions options, ApiClient client, Nodes.Self self) {
+        Nodes.Cluster cluster = client.ask(Nodes.CLUSTER, null);
+        if (!noBoot && self.hypervisors() != null && !cluster.leader().equals(Nodes.NO_LEADER)) {
+            CliContext.current().err().println("Booting Linux on each hypervisor of " + self.name());
+            new BootCheck(client, self, bootTimeoutS, data.command("up")).run().forEach(finding -> add(self.name(), finding));
+        }
+        for (Nodes.Host host : client.ask(Nodes.HOSTS, null)) {
+            if (!host.state().equals("alive")) {
+                add(host.name(), ClusterChecks.absent(host));
+            } else if (!host.id().equals(self.id())) {
+                ClusterChecks.ofHost(() -> options.at(host.address()).client().ask(Checks.HOST, null)).forEach(finding -> add(host.name(), finding));
+            }
+        }
+        ClusterChecks.ofCluster(cluster).forEach(finding -> add("", finding));
+    }
+
+    private void add(String host, Finding finding) {
+        // Root may have no sudo.
+        String fix = ProcessUser.isRoot() ? finding.fix().replace("sudo ", "") : finding.fix();
+        rows.add(new Row(host, finding.check(), finding.status(), finding.message(), fix));
+    }
+
+    private long count(String status) {
+        return rows.stream().filter(row -> row.status().equals(status)).count();
+    }
+
+    private void show(PrintWriter out) {
+        if (output.quiet()) {
+            rows.stream().filter(row -> !row.status().equals("ok")).map(Row::check).distinct().forEach(check -> out.println(Printable.of(check)));
+            return;
+        }
+        String host = null;
+        for (Row row : rows) {
+            if (!row.host().equals(host)) {
+                host = row.host();
+                out.println(host.isEmpty() ? "cluster" : Printable.of(host));
+            }
+            out.println(Printable.of(String.format("  %-8s %-13s %s", row.status(), row.check(), row.message())));
+            if (!row.fix().isEmpty()) {
+                out.printf("  %-8s %-13s %s%n", "", "fix:", Printable.of(row.fix()));
+            }
+        }
+        out.println("errors: " + count("error") + ", warnings: " + count("warning"));
+    }
+}
