@@ -1,41 +1,42 @@
 package dev.stardust.chaos.linux;
 
-import java.util.ArrayList;
-import org.junit.jupiter.api.BeforeAll;
-import dev.stardust.chaos.Cli;
-import java.util.Collections;
-import java.util.stream.Collectors;
-import java.time.Duration;
-import org.junit.jupiter.api.extension.ExtendWith;
-import dev.stardust.chaos.External;
-import java.nio.file.Files;
-import java.util.concurrent.FutureTask;
-import java.util.HashSet;
-import java.io.IOException;
-import dev.stardust.ops.launch.Installation;
-import com.fasterxml.jackson.databind.JsonNode;
-import java.util.List;
-import dev.stardust.ops.demo.LocalCluster;
-import java.util.Map;
-import java.nio.file.Path;
-import java.util.Set;
-import java.nio.charset.StandardCharsets;
-import dev.stardust.ops.client.StardustClient;
-import dev.stardust.ops.client.StardustException;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
-import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
 import dev.stardust.chaos.linux.CheckedApi.Message;
 import dev.stardust.ops.client.ExecResult;
+import dev.stardust.ops.client.StardustClient;
+import dev.stardust.ops.client.StardustException;
 import dev.stardust.ops.client.Vm;
 import dev.stardust.ops.client.VmConfig;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.launch.Installation;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.FutureTask;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Uses real nodes as programs do: through the OpenAPI description, the event stream and the Java client. */
 @Tag("linux-portable")
@@ -53,7 +54,8 @@ class PortableApiTest {
     static void connect(PortableNodes given) throws IOException {
         pair = given;
         api = new CheckedApi(pair.nodes(), pair.first());
-        client = StardustClient.of(pair.nodes().client(pair.first()).address(), pair.nodes().tokenFile());
+        client = StardustClient.of(
+                pair.nodes().client(pair.first()).address(), pair.nodes().tokenFile());
     }
 
     private static void requests(String lines) throws Exception {
@@ -66,8 +68,10 @@ class PortableApiTest {
     void responsesAndJobResultsMatchTheDescription() throws Exception {
         String file = "{name: api, vms: [{name: api, count: 1, memory: 32MiB, args: rate_mibs=0}]}";
         api.ok("POST /plans/" + api.ok("POST /plans " + file).path("id").asText());
-        String upload = api.ok("POST /uploads {file: api, mark: one}").path("upload").asText();
-        requests("""
+        String upload =
+                api.ok("POST /uploads {file: api, mark: one}").path("upload").asText();
+        requests(
+                """
                 POST /deployments/validate FILE
                 POST /deployments/plan FILE
                 POST /deployments?dry-run=true FILE
@@ -88,7 +92,9 @@ class PortableApiTest {
                 GET /snapshots/api-devices
                 GET /images/busybox
                 GET /registries/seek?name=busybox
-                """.replace("FILE", file).replace("UPLOAD", upload));
+                """
+                        .replace("FILE", file)
+                        .replace("UPLOAD", upload));
         for (String path : api.uncheckedReads()) {
             // The other tests of this class cover these routes.
             if (!path.matches(".*/(stream|drain)|/vms/.*/memory.*")) {
@@ -101,7 +107,8 @@ class PortableApiTest {
         api.send(401, api.request("GET", "/events/stream", "").setHeader("Authorization", "Bearer wrong"));
         api.send(400, api.request("GET", "/events/stream?after=nonsense", ""));
         api.send(413, api.request("POST", "/vms", " ".repeat((4 << 20) + 1)));
-        requests("""
+        requests(
+                """
                 DELETE /deployments/api?force=true
                 DELETE /vms/api?force=true
                 DELETE /vms/api-clone?force=true
@@ -111,16 +118,29 @@ class PortableApiTest {
                 """);
         api.ok("DELETE /uploads/" + upload);
 
-        String job = pair.cli().run("job", "ls").ok().out().lines().filter(row -> row.matches(".* done .* POST /vms/api/migrate .*")).findFirst().orElseThrow().split(" ")[0];
-        assertEquals("node-2", pair.cli().run("job", "inspect", job).json().at("/result/to").asText());
+        String job = pair.cli()
+                .run("job", "ls")
+                .ok()
+                .out()
+                .lines()
+                .filter(row -> row.matches(".* done .* POST /vms/api/migrate .*"))
+                .findFirst()
+                .orElseThrow()
+                .split(" ")[0];
+        assertEquals(
+                "node-2",
+                pair.cli().run("job", "inspect", job).json().at("/result/to").asText());
     }
 
     @Test
     @Tag("soak")
     void responsesAboutALinuxGuestMatchTheDescription() throws Exception {
-        api.ok("POST /vms {name: api-linux, image: busybox, memory: 256MiB, persistentMemory: {size: 16MiB}, host: node-1," + " balloon: true, command: [sleep, '9999'], health: {heartbeat: true}}");
+        api.ok(
+                "POST /vms {name: api-linux, image: busybox, memory: 256MiB, persistentMemory: {size: 16MiB}, host: node-1,"
+                        + " balloon: true, command: [sleep, '9999'], health: {heartbeat: true}}");
         client.awaitReady("api-linux");
-        requests("""
+        requests(
+                """
                 POST VM/memory/mark {name: one, sizeBytes: 4096}
                 POST VM/memory/save
                 POST VM/memory/checkpoints {name: one}
@@ -148,17 +168,31 @@ class PortableApiTest {
                 DELETE /volumes/api-data@one
                 DELETE /volumes/api-data
                 POST /rebalance?dry-run=true
-                """.replace("VM", "/vms/api-linux"));
+                """
+                        .replace("VM", "/vms/api-linux"));
     }
 
     @Test
     void requestSchemasAgreeWithTheParser() throws Exception {
         for (String example : List.of("demo", "web", "linux", "native", "cluster", "persistent-memory/memcached")) {
-            assertEquals(Set.of(), api.requestProblems("/deployments", Files.readString(Cli.home().resolve("examples/" + example + ".yaml"))), example);
+            assertEquals(
+                    Set.of(),
+                    api.requestProblems(
+                            "/deployments", Files.readString(Cli.home().resolve("examples/" + example + ".yaml"))),
+                    example);
         }
-        for (String vm : List.of("{}", "{name: A}", "{name: a, cpus: 99}", "{name: a, hypervisor: xen}", "{name: a, networks: [{prts: []}]}", "{name: a, volumes: [{name: v}]}", "{name: a, gc: {before: [lunch]}}")) {
+        for (String vm : List.of(
+                "{}",
+                "{name: A}",
+                "{name: a, cpus: 99}",
+                "{name: a, hypervisor: xen}",
+                "{name: a, networks: [{prts: []}]}",
+                "{name: a, volumes: [{name: v}]}",
+                "{name: a, gc: {before: [lunch]}}")) {
             assertFalse(api.requestProblems("/vms", vm).isEmpty(), vm);
-            api.send(400, api.request("POST", "/vms", CheckedApi.YAML.readTree(vm).toString()));
+            api.send(
+                    400,
+                    api.request("POST", "/vms", CheckedApi.YAML.readTree(vm).toString()));
         }
     }
 
@@ -181,27 +215,48 @@ class PortableApiTest {
         for (int turn = 1; seen.size() < 2 * requests; turn++) {
             List<Message> messages = nodes.get(turn % 2).follow("?after=all", cursor, message -> {
                 assertNotEquals("gap", message.event(), message::toString);
-                if (!message.data().path("name").asText().startsWith("streamed-")) {return false;}
+                if (!message.data().path("name").asText().startsWith("streamed-")) {
+                    return false;
+                }
                 assertTrue(seen.add(message.data()), () -> "duplicate: " + message);
                 return seen.size() % 30 == 0;
             });
             cursor = messages.get(messages.size() - 1).id();
         }
         producer.get();
-        assertEquals(0, api.ok("GET /events?name=streamed-7&after=" + cursor).path("events").size());
+        assertEquals(
+                0,
+                api.ok("GET /events?name=streamed-7&after=" + cursor)
+                        .path("events")
+                        .size());
     }
 
     @Test
     void clientDeploysExecutesAndMigrates() {
-        Vm vm = client.deployYaml("{name: java, vms: [{name: java, image: busybox, memory: 128MiB," + " command: [sleep, '86400'], labels: {owner: zoë}}]}").get(0);
+        Vm vm = client.deployYaml("{name: java, vms: [{name: java, image: busybox, memory: 128MiB,"
+                        + " command: [sleep, '86400'], labels: {owner: zoë}}]}")
+                .get(0);
         try {
             assertEquals(Map.of("owner", "zoë"), client.awaitReady("java").labels());
             String input = "zoë\n".repeat(100_000);
-            assertEquals(new ExecResult(3, input, "oops\n"), client.exec("java", input.getBytes(StandardCharsets.UTF_8), "sh", "-c", "cat; echo oops >&2; exit 3"));
-            assertEquals("zoë\n", client.exec("java", input.getBytes(StandardCharsets.UTF_8), "head", "-n1").stdout());
-            assertEquals(StardustException.Code.REFUSED, assertThrows(StardustException.class, () -> client.exec("java", "no-such-program")).code());
-            assertThrows(StardustException.class, () -> client.withTimeout(Duration.ofSeconds(1)).exec("java", "tail", "-f", "/dev/null"));
-            LocalCluster.await("the command is killed", 30_000, () -> client.exec("java", "pidof", "tail").exitCode() != 0);
+            assertEquals(
+                    new ExecResult(3, input, "oops\n"),
+                    client.exec(
+                            "java", input.getBytes(StandardCharsets.UTF_8), "sh", "-c", "cat; echo oops >&2; exit 3"));
+            assertEquals(
+                    "zoë\n",
+                    client.exec("java", input.getBytes(StandardCharsets.UTF_8), "head", "-n1")
+                            .stdout());
+            assertEquals(
+                    StardustException.Code.REFUSED,
+                    assertThrows(StardustException.class, () -> client.exec("java", "no-such-program"))
+                            .code());
+            assertThrows(StardustException.class, () -> client.withTimeout(Duration.ofSeconds(1))
+                    .exec("java", "tail", "-f", "/dev/null"));
+            LocalCluster.await(
+                    "the command is killed",
+                    30_000,
+                    () -> client.exec("java", "pidof", "tail").exitCode() != 0);
 
             String other = vm.host().equals("node-1") ? "node-2" : "node-1";
             assertEquals(other, client.migrate("java", other).to());
@@ -210,13 +265,27 @@ class PortableApiTest {
         } finally {
             client.removeDeployment("java");
         }
-        assertEquals(StardustException.Code.NOT_FOUND, assertThrows(StardustException.class, () -> client.run(VmConfig.named("java").image("absent"))).code());
+        assertEquals(
+                StardustException.Code.NOT_FOUND,
+                assertThrows(
+                                StardustException.class,
+                                () -> client.run(VmConfig.named("java").image("absent")))
+                        .code());
     }
 
     @Test
     @Tag("soak")
     void clientConfiguresRestoresAndRestarts() {
-        String vm = client.run(VmConfig.named("java-run").image("busybox").memoryMib(160).cpus(1).host("node-2").network().labels(Map.of("a", "b")).env(Map.of("CODE", "7")).command("sh", "-c", "until [ -e /exit ]; do sleep 1; done; exit $CODE")).name();
+        String vm = client.run(VmConfig.named("java-run")
+                        .image("busybox")
+                        .memoryMib(160)
+                        .cpus(1)
+                        .host("node-2")
+                        .network()
+                        .labels(Map.of("a", "b"))
+                        .env(Map.of("CODE", "7"))
+                        .command("sh", "-c", "until [ -e /exit ]; do sleep 1; done; exit $CODE"))
+                .name();
         assertEquals("node-2", client.awaitReady(vm).host());
         assertEquals(160, client.snapshot(vm, "java-before").memoryMib());
         client.exec(vm, "touch", "/later").requireSuccess();
@@ -230,14 +299,22 @@ class PortableApiTest {
         assertEquals(7, client.awaitStopped(vm).exitCode());
         client.remove(vm);
         for (JsonNode snapshot : pair.nodes().client(pair.first()).get("/snapshots")) {
-            if (snapshot.path("vm").asText().equals(vm)) {client.removeSnapshot(snapshot.path("name").asText());}
+            if (snapshot.path("vm").asText().equals(vm)) {
+                client.removeSnapshot(snapshot.path("name").asText());
+            }
         }
     }
 
     @Test
     void exampleRunsWithOnlyTheClientJarAndJackson() {
-        String classPath = Cli.home().resolve("ops/target/stardust-client.jar") + ":" + jackson("core|databind|annotations");
-        assertEquals("PASS rm -r /www && killall httpd\nPASS wget -qO- http://127.0.0.1/ | grep hello", java("-cp", classPath, Cli.home().resolve("examples/ci/ClonePerTest.java").toString()));
+        String classPath =
+                Cli.home().resolve("ops/target/stardust-client.jar") + ":" + jackson("core|databind|annotations");
+        assertEquals(
+                "PASS rm -r /www && killall httpd\nPASS wget -qO- http://127.0.0.1/ | grep hello",
+                java(
+                        "-cp",
+                        classPath,
+                        Cli.home().resolve("examples/ci/ClonePerTest.java").toString()));
         assertTrue(client.vms().stream().noneMatch(vm -> vm.name().startsWith("ci-")));
     }
 
@@ -246,14 +323,39 @@ class PortableApiTest {
     @Tag("soak")
     void generatedClientDeploysAVm(@TempDir Path directory) throws IOException {
         for (String artifact : List.of(GENERATOR, ANNOTATIONS)) {
-            External.run(200, List.of("mvn", "-B", "-q", "dependency:copy", "-Dartifact=" + artifact, "-Dmdep.stripVersion", "-DoutputDirectory=" + directory));
+            External.run(
+                    200,
+                    List.of(
+                            "mvn",
+                            "-B",
+                            "-q",
+                            "dependency:copy",
+                            "-Dartifact=" + artifact,
+                            "-Dmdep.stripVersion",
+                            "-DoutputDirectory=" + directory));
         }
-        Path description = Files.write(directory.resolve("openapi.json"), pair.nodes().client(pair.first()).getBytes("/openapi.json"));
-        java("-jar", directory + "/openapi-generator-cli.jar", "generate", "--generator-name=java", "--library=native", "--input-spec=" + description, "--output=" + directory,
-            "--global-property=apiTests=false,modelTests=false,apiDocs=false,modelDocs=false",
-            "--additional-properties=useJakartaEe=true,openApiNullable=false,containerDefaultToNull=true");
-        String classPath = directory + ":" + directory + "/jakarta.annotation-api.jar:" + jackson("core|databind|annotations|datatype-jsr310");
-        List<String> compile = new ArrayList<>(List.of("com.sun.tools.javac.Main", "-cp", classPath, "-d", directory.toString(), "src/test/openapi/Deploy.java"));
+        Path description = Files.write(
+                directory.resolve("openapi.json"),
+                pair.nodes().client(pair.first()).getBytes("/openapi.json"));
+        java(
+                "-jar",
+                directory + "/openapi-generator-cli.jar",
+                "generate",
+                "--generator-name=java",
+                "--library=native",
+                "--input-spec=" + description,
+                "--output=" + directory,
+                "--global-property=apiTests=false,modelTests=false,apiDocs=false,modelDocs=false",
+                "--additional-properties=useJakartaEe=true,openApiNullable=false,containerDefaultToNull=true");
+        String classPath = directory + ":" + directory + "/jakarta.annotation-api.jar:"
+                + jackson("core|databind|annotations|datatype-jsr310");
+        List<String> compile = new ArrayList<>(List.of(
+                "com.sun.tools.javac.Main",
+                "-cp",
+                classPath,
+                "-d",
+                directory.toString(),
+                "src/test/openapi/Deploy.java"));
         try (Stream<Path> files = Files.walk(directory.resolve("src/main/java"))) {
             files.filter(Files::isRegularFile).forEach(file -> compile.add(file.toString()));
         }
@@ -265,13 +367,16 @@ class PortableApiTest {
     }
 
     private static String jackson(String modules) {
-        return Stream.of(Installation.classPath().split(":")).filter(jar -> jar.matches(".*/jackson-(" + modules + ")-[^/]*")).collect(Collectors.joining(":"));
+        return Stream.of(Installation.classPath().split(":"))
+                .filter(jar -> jar.matches(".*/jackson-(" + modules + ")-[^/]*"))
+                .collect(Collectors.joining(":"));
     }
 
     private static String java(String... arguments) {
         List<String> command = new ArrayList<>(List.of("env"));
         pair.cli().environment().forEach((name, value) -> command.add(name + "=" + value));
-        Collections.addAll(command, System.getProperty("java.home") + "/bin/java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC");
+        Collections.addAll(
+                command, System.getProperty("java.home") + "/bin/java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC");
         Collections.addAll(command, arguments);
         return External.run(240, command).strip();
     }

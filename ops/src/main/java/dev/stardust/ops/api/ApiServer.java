@@ -1,8 +1,5 @@
 package dev.stardust.ops.api;
 
-import java.util.Collections;
-import dev.stardust.ops.resource.EventStream;
-import java.util.Set;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
@@ -11,6 +8,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.ops.resource.EventStream;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.PlainBytes;
 import io.javalin.Javalin;
@@ -20,10 +18,12 @@ import io.javalin.http.HttpStatus;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -49,7 +49,8 @@ public final class ApiServer implements AutoCloseable {
     private final Routes routes;
     private final Door door;
     private final JobTable jobs = new JobTable();
-    private final EventStreamWriter streams = new EventStreamWriter(); private final Javalin server;
+    private final EventStreamWriter streams = new EventStreamWriter();
+    private final Javalin server;
     private String host;
     private int port;
 
@@ -88,9 +89,15 @@ public final class ApiServer implements AutoCloseable {
         monitoring.ifPresent(endpoints -> endpoints.addTo(server, this::mayCarryToken));
         server.exception(Exception.class, (e, ctx) -> fail(ctx, e));
         server.error(HttpStatus.CONTENT_TOO_LARGE, ctx -> {
-fail(ctx, new ClusterException(ErrorCode.USAGE, "the request body exceeds " + (MAX_BODY_BYTES >> 20) + " MiB: send large files in parts through /uploads"));
-ctx.status(HttpStatus.CONTENT_TOO_LARGE);});
-server.error(404, ctx -> {
+            fail(
+                    ctx,
+                    new ClusterException(
+                            ErrorCode.USAGE,
+                            "the request body exceeds " + (MAX_BODY_BYTES >> 20)
+                                    + " MiB: send large files in parts through /uploads"));
+            ctx.status(HttpStatus.CONTENT_TOO_LARGE);
+        });
+        server.error(404, ctx -> {
             if (ctx.result() == null || ctx.result().isEmpty() || ctx.result().startsWith("Endpoint")) {
                 fail(
                         ctx,
@@ -100,8 +107,8 @@ server.error(404, ctx -> {
         });
         routes.on(Api.JOB, call -> jobs.get(call.word("job")).awaitState(Math.min(call.number("waitMs"), MAX_WAIT_MS)));
         routes.on(Api.JOBS, call -> CompletableFuture.completedStage(jobs.list(call.is("running"))));
-routes.on(Api.DESCRIPTION, call -> CompletableFuture.completedStage(OpenApi.describe(routes)));
-routes.operations().forEach(this::serve);
+        routes.on(Api.DESCRIPTION, call -> CompletableFuture.completedStage(OpenApi.describe(routes)));
+        routes.operations().forEach(this::serve);
     }
 
     /** Starts listening. Throws a {@link ClusterException} if the port is in use. */
@@ -120,14 +127,16 @@ routes.operations().forEach(this::serve);
 
     /** Registers an asynchronous handler. A waiting request holds no thread, so many requests can wait at once. */
     private <Q, A> void serve(Operation<Q, A> operation) {
-        Map<String, Class<?>> query = routes.parameters(operation); server.addHttpHandler(HandlerType.valueOf(operation.method()), "/v1" + operation.path(), ctx -> {
+        Map<String, Class<?>> query = routes.parameters(operation);
+        server.addHttpHandler(HandlerType.valueOf(operation.method()), "/v1" + operation.path(), ctx -> {
             MonitoringEndpoints.labelRoute(ctx);
             UnknownInput unknown = new UnknownInput(operation, query);
             boolean reads = operation.method().equals("GET");
             if (!reads) {
                 unknown.checkQuery(ctx.queryParamMap());
             }
-            Call<Q> call = new Call<>(reads ? null : body(ctx, operation.request(), unknown), parameters(ctx, query.keySet()), null);
+            Call<Q> call = new Call<>(
+                    reads ? null : body(ctx, operation.request(), unknown), parameters(ctx, query.keySet()), null);
             unknown.warnings().forEach(warning -> ctx.res().addHeader("Warning", "299 - \"" + warning + "\""));
             CompletionStage<?> answer =
                     operation.isLong() ? startJob(ctx, operation, call) : routes.ask(operation, call);
@@ -135,8 +144,12 @@ routes.operations().forEach(this::serve);
                     .copy()
                     .orTimeout(RESPONSE_TIMEOUT_S, TimeUnit.SECONDS)
                     .thenCompose(response -> {
-if (response instanceof EventStream stream) {return streams.write(ctx, stream);}
-respond(ctx, withWarnings(response, unknown.warnings())); return CompletableFuture.completedStage(null);})
+                        if (response instanceof EventStream stream) {
+                            return streams.write(ctx, stream);
+                        }
+                        respond(ctx, withWarnings(response, unknown.warnings()));
+                        return CompletableFuture.completedStage(null);
+                    })
                     .exceptionally(failure -> {
                         fail(ctx, failure);
                         return null;
@@ -172,7 +185,10 @@ respond(ctx, withWarnings(response, unknown.warnings())); return CompletableFutu
     }
 
     private <Q, A> CompletionStage<Api.JobState> startJob(Context ctx, Operation<Q, A> operation, Call<Q> call) {
-        Job job = jobs.start(ctx.method() + " " + ctx.path().substring("/v1".length()), call.word(ASKER), begun -> routes.ask(operation, new Call<>(call.body(), call.words(), begun)));
+        Job job = jobs.start(
+                ctx.method() + " " + ctx.path().substring("/v1".length()),
+                call.word(ASKER),
+                begun -> routes.ask(operation, new Call<>(call.body(), call.words(), begun)));
         if (job.failure() != null) {
             return CompletableFuture.failedFuture(job.failure());
         }
@@ -181,8 +197,10 @@ respond(ctx, withWarnings(response, unknown.warnings())); return CompletableFutu
     }
 
     /** Drops undeclared query parameters, so that no handler can use one that the OpenAPI description lacks. */
-private static Map<String, List<String>> parameters(Context ctx, Set<String> declared) {
-        Map<String, List<String>> words = new HashMap<>(ctx.queryParamMap()); words.keySet().retainAll(declared); words.put(EventStream.LAST_ID, Collections.list(ctx.req().getHeaders(EventStream.LAST_ID)));
+    private static Map<String, List<String>> parameters(Context ctx, Set<String> declared) {
+        Map<String, List<String>> words = new HashMap<>(ctx.queryParamMap());
+        words.keySet().retainAll(declared);
+        words.put(EventStream.LAST_ID, Collections.list(ctx.req().getHeaders(EventStream.LAST_ID)));
         ctx.pathParamMap().forEach((name, value) -> words.put(name, List.of(value)));
         String file = ctx.header(FILE_NAME);
         if (file != null) {
@@ -281,6 +299,7 @@ private static Map<String, List<String>> parameters(Context ctx, Set<String> dec
 
     @Override
     public void close() {
-        streams.close(); server.stop();
+        streams.close();
+        server.stop();
     }
 }

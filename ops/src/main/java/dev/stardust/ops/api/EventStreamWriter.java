@@ -1,22 +1,22 @@
 package dev.stardust.ops.api;
 
-import dev.stardust.ops.resource.Api;
 import dev.stardust.cluster.protocol.ClusterException;
-import java.util.concurrent.CompletableFuture;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.EventStream;
-import java.util.concurrent.ExecutorService;
-import java.io.IOException;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-import java.io.OutputStream;
-import java.util.concurrent.RejectedExecutionException;
-import java.nio.charset.StandardCharsets;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import io.javalin.http.Context;
 import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Writes event streams to HTTP clients as server-sent events. Each stream has its own thread and no queue, so a slow
@@ -27,19 +27,22 @@ final class EventStreamWriter implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(EventStreamWriter.class);
 
-    private final ExecutorService threads = new ThreadPoolExecutor(0, MAX_STREAMS, 10, TimeUnit.SECONDS, new SynchronousQueue<>(), task -> {
-        Thread thread = new Thread(task, "event-stream");
-        thread.setDaemon(true);
-        return thread;
-    });
+    private final ExecutorService threads =
+            new ThreadPoolExecutor(0, MAX_STREAMS, 10, TimeUnit.SECONDS, new SynchronousQueue<>(), task -> {
+                Thread thread = new Thread(task, "event-stream");
+                thread.setDaemon(true);
+                return thread;
+            });
 
     /** Starts writing. The result completes when the stream is closed. */
     CompletableFuture<Void> write(Context ctx, EventStream stream) {
         try {
             return CompletableFuture.runAsync(() -> copy(stream, ctx.res()), threads);
         } catch (RejectedExecutionException e) {
-            throw new ClusterException(ErrorCode.REFUSED, "this node is already serving " + MAX_STREAMS
-                    + " event streams, which is the limit: connect to another node, or poll GET /events");
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "this node is already serving " + MAX_STREAMS
+                            + " event streams, which is the limit: connect to another node, or poll GET /events");
         }
     }
 
@@ -52,9 +55,10 @@ final class EventStreamWriter implements AutoCloseable {
             OutputStream out = response.getOutputStream();
             while (!Thread.currentThread().isInterrupted()) {
                 for (EventStream.Message message : stream.next()) {
-                    String text = "event: " + EventStream.NAMES.get(message.data().getClass())
-                            + "\ndata: " + Api.JSON.writeValueAsString(message.data())
-                            + "\nid: " + message.cursor() + "\n\n";
+                    String text =
+                            "event: " + EventStream.NAMES.get(message.data().getClass())
+                                    + "\ndata: " + Api.JSON.writeValueAsString(message.data())
+                                    + "\nid: " + message.cursor() + "\n\n";
                     out.write(text.getBytes(StandardCharsets.UTF_8));
                 }
                 out.flush();

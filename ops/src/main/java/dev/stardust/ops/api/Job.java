@@ -1,8 +1,8 @@
 package dev.stardust.ops.api;
 
-import java.time.Instant;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.ops.resource.Api;
+import java.time.Instant;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -15,9 +15,13 @@ import java.util.concurrent.TimeUnit;
  * thread updates it, and any thread may read it.
  */
 public final class Job {
-    private final String id; private final String request; private final String by; private final long startedMs = System.currentTimeMillis();
+    private final String id;
+    private final String request;
+    private final String by;
+    private final long startedMs = System.currentTimeMillis();
     private final Set<Runnable> waiting = ConcurrentHashMap.newKeySet();
-    private volatile long finishedMs; private volatile long done;
+    private volatile long finishedMs;
+    private volatile long done;
     private volatile long total;
     private volatile Object result = Map.of();
     private volatile String state = "running";
@@ -27,9 +31,13 @@ public final class Job {
 
     /** Creates a job in the state {@code running}. */
     public Job(String id) {
-        this(id, "", "");}
+        this(id, "", "");
+    }
 
-Job(String id, String request, String by) {this.id = id; this.request = request; this.by = by;
+    Job(String id, String request, String by) {
+        this.id = id;
+        this.request = request;
+        this.by = by;
     }
 
     String id() {
@@ -49,7 +57,8 @@ Job(String id, String request, String by) {this.id = id; this.request = request;
 
     void finish(Object finalResult) {
         result = finalResult;
-        finishedMs = System.currentTimeMillis();state = "done";
+        finishedMs = System.currentTimeMillis();
+        state = "done";
         wake();
     }
 
@@ -57,7 +66,8 @@ Job(String id, String request, String by) {this.id = id; this.request = request;
         refusal = why;
         code = why.code().name();
         message = why.getMessage();
-        finishedMs = System.currentTimeMillis();state = "failed";
+        finishedMs = System.currentTimeMillis();
+        state = "failed";
         wake();
     }
 
@@ -96,6 +106,19 @@ Job(String id, String request, String by) {this.id = id; this.request = request;
         return new Api.JobState(id, now, done, total, code, message, Api.JSON.valueToTree(result));
     }
 
-Api.JobSummary summary() { String now = state; boolean failed = now.equals("failed");
-return new Api.JobSummary(id, request, by, now, Instant.ofEpochMilli(startedMs).toString(), now.equals("running") ? null : Instant.ofEpochMilli(finishedMs).toString(), done, total, failed ? code : null, failed ? message : null);}
+    Api.JobSummary summary() {
+        String now = state;
+        boolean failed = now.equals("failed");
+        return new Api.JobSummary(
+                id,
+                request,
+                by,
+                now,
+                Instant.ofEpochMilli(startedMs).toString(),
+                now.equals("running") ? null : Instant.ofEpochMilli(finishedMs).toString(),
+                done,
+                total,
+                failed ? code : null,
+                failed ? message : null);
+    }
 }

@@ -1,9 +1,9 @@
 package dev.stardust.ops.api;
 
 import dev.stardust.cluster.metrics.Measurements;
-import dev.stardust.ops.resource.Api;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.resource.Api;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -45,9 +45,16 @@ final class JobTable {
     }
 
     /** Returns the jobs, oldest first. */
-Api.JobSummary[] list(boolean onlyRunning) { synchronized (jobs) { return jobs.values().stream().map(Job::summary).filter(job -> !onlyRunning || job.finished() == null).toArray(Api.JobSummary[]::new);}}
+    Api.JobSummary[] list(boolean onlyRunning) {
+        synchronized (jobs) {
+            return jobs.values().stream()
+                    .map(Job::summary)
+                    .filter(job -> !onlyRunning || job.finished() == null)
+                    .toArray(Api.JobSummary[]::new);
+        }
+    }
 
-private void forgetOld() {
+    private void forgetOld() {
         Iterator<Job> oldest = jobs.values().iterator();
         while (jobs.size() >= MAX_JOBS && oldest.hasNext()) {
             if (oldest.next().isFinished()) {

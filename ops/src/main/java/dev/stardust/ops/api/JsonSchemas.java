@@ -1,22 +1,23 @@
 package dev.stardust.ops.api;
 
-import java.util.Collection;
-import dev.stardust.vm.spec.DeploymentSchema;
-import dev.stardust.ops.resource.DescribedAs;
-import dev.stardust.cluster.protocol.ErrorCode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.resource.DescribedAs;
+import dev.stardust.ops.resource.Needed;
+import dev.stardust.ops.resource.OneOf;
+import dev.stardust.ops.resource.PlainBytes;
+import dev.stardust.vm.spec.DeploymentSchema;
+import java.lang.reflect.ParameterizedType;
+import java.lang.reflect.RecordComponent;
+import java.lang.reflect.Type;
+import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
-import dev.stardust.ops.resource.Needed;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stardust.ops.resource.OneOf;
-import java.lang.reflect.ParameterizedType;
-import dev.stardust.ops.resource.PlainBytes;
-import java.lang.reflect.RecordComponent;
 import java.util.stream.Stream;
-import java.lang.reflect.Type;
+
 /** The named schemas of the OpenAPI description, derived from the API's records and the deployment file's parser. */
 final class JsonSchemas {
     static final String ERROR = "ApiError";
@@ -115,7 +116,8 @@ final class JsonSchemas {
             JsonProperty renamed = field.getAccessor().getAnnotation(JsonProperty.class);
             String name = renamed == null ? field.getName() : renamed.value();
             schema.withObjectProperty("properties").set(name, fieldSchema(field, request));
-            if (field.isAnnotationPresent(Needed.class) || (!request && field.getType().isPrimitive())) {
+            if (field.isAnnotationPresent(Needed.class)
+                    || (!request && field.getType().isPrimitive())) {
                 schema.withArrayProperty("required").add(name);
             }
         }
@@ -141,7 +143,8 @@ final class JsonSchemas {
     }
 
     private static Stream<String> constants(Class<?> type) {
-        return Stream.of(type.getEnumConstants()).map(constant -> ((Enum<?>) constant).name().toLowerCase(Locale.ROOT));
+        return Stream.of(type.getEnumConstants())
+                .map(constant -> ((Enum<?>) constant).name().toLowerCase(Locale.ROOT));
     }
 
     private static ObjectNode oneOf(Stream<String> values) {

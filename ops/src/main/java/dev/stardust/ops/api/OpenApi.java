@@ -1,22 +1,22 @@
 package dev.stardust.ops.api;
 
-import dev.stardust.ops.resource.Checks;
-import dev.stardust.vm.spec.DeploymentSchema;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.ops.resource.EventStream;
-import java.util.LinkedHashMap;
-import java.util.Objects;
-import dev.stardust.ops.resource.PlainBytes;
-import java.util.TreeMap;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Bundles;
+import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.EventStream;
 import dev.stardust.ops.resource.GuestGc;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Memories;
 import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.resource.PlainBytes;
 import dev.stardust.ops.resource.Resizes;
 import dev.stardust.ops.resource.SecureBoot;
 import dev.stardust.ops.resource.Snapshots;
@@ -24,15 +24,15 @@ import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Uploads;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Volumes;
-import dev.stardust.ops.resource.Operation;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.vm.spec.DeploymentSchema;
+import java.lang.reflect.Field;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
 import java.util.regex.Pattern;
-import java.lang.reflect.Field;
 
 /** Generates the OpenAPI 3.0 description of the operations that a node serves. */
 final class OpenApi {
@@ -41,7 +41,24 @@ final class OpenApi {
     private static final String JSON = "application/json";
 
     /** The classes whose constants name the operations: {@code Vms.SHUT_DOWN} has the id {@code vmsShutDown}. */
-    private static final List<Class<?>> RESOURCES = List.of(Api.class, Bundles.class, Checks.class, Clusters.class, Deployments.class, GuestGc.class, Guests.class, Images.class, Memories.class, Nodes.class, Resizes.class, SecureBoot.class, Snapshots.class, Upkeep.class, Uploads.class, Vms.class, Volumes.class);
+    private static final List<Class<?>> RESOURCES = List.of(
+            Api.class,
+            Bundles.class,
+            Checks.class,
+            Clusters.class,
+            Deployments.class,
+            GuestGc.class,
+            Guests.class,
+            Images.class,
+            Memories.class,
+            Nodes.class,
+            Resizes.class,
+            SecureBoot.class,
+            Snapshots.class,
+            Upkeep.class,
+            Uploads.class,
+            Vms.class,
+            Volumes.class);
 
     private final Routes routes;
     private final JsonSchemas schemas;
@@ -50,7 +67,8 @@ final class OpenApi {
 
     private OpenApi(Routes routes) {
         this.routes = routes;
-        schemas = new JsonSchemas(routes.operations().stream().<Class<?>>map(Operation::request).toList());
+        schemas = new JsonSchemas(
+                routes.operations().stream().<Class<?>>map(Operation::request).toList());
     }
 
     static JsonNode describe(Routes routes) {
@@ -80,14 +98,15 @@ final class OpenApi {
                 403, "REFUSED: the node accepts no plain HTTP from other hosts.",
                 413, "USAGE: the request body is too large."));
         for (ErrorCode code : ErrorCode.values()) {
-            String meaning = switch (code) {
-                case USAGE -> "the request is invalid.";
-                case NOT_FOUND -> "the object does not exist.";
-                case CONFLICT -> "the object already exists, is busy, or was changed concurrently.";
-                case REFUSED -> "a precondition is not met, or capacity is missing.";
-                case TIMEOUT -> "a host or a majority of the voters did not respond in time.";
-                case INTERNAL -> "an unexpected failure.";
-            };
+            String meaning =
+                    switch (code) {
+                        case USAGE -> "the request is invalid.";
+                        case NOT_FOUND -> "the object does not exist.";
+                        case CONFLICT -> "the object already exists, is busy, or was changed concurrently.";
+                        case REFUSED -> "a precondition is not met, or capacity is missing.";
+                        case TIMEOUT -> "a host or a majority of the voters did not respond in time.";
+                        case INTERNAL -> "an unexpected failure.";
+                    };
             all.put(Failures.httpStatus(code), code + ": " + meaning);
         }
         return all;
@@ -106,7 +125,11 @@ final class OpenApi {
                 responses.putObject("Error" + status).put("description", meaning),
                 JSON,
                 JsonSchemas.reference(JsonSchemas.ERROR)));
-        components.putObject("securitySchemes").putObject("token").put("type", "http").put("scheme", "bearer");
+        components
+                .putObject("securitySchemes")
+                .putObject("token")
+                .put("type", "http")
+                .put("scheme", "bearer");
         all.putArray("security").addObject().putArray("token");
         return all;
     }
@@ -125,8 +148,9 @@ final class OpenApi {
         if (operation.equals(Clusters.ENROL)) {
             entry.putArray("security");
         }
-        PATH_PARAMETER.matcher(operation.path()).results()
-                .forEach(name -> parameter(entry, "path", name.group(1), String.class).put("required", true));
+        PATH_PARAMETER.matcher(operation.path()).results().forEach(name -> parameter(
+                        entry, "path", name.group(1), String.class)
+                .put("required", true));
         routes.parameters(operation).forEach((name, type) -> parameter(entry, "query", name, type));
         if (operation.request() != Void.class) {
             addRequest(entry, operation.request());
@@ -138,7 +162,11 @@ final class OpenApi {
     }
 
     private ObjectNode parameter(ObjectNode entry, String in, String name, Class<?> type) {
-        return entry.withArrayProperty("parameters").addObject().put("name", name).put("in", in).set("schema", schemas.of(type));
+        return entry.withArrayProperty("parameters")
+                .addObject()
+                .put("name", name)
+                .put("in", in)
+                .set("schema", schemas.of(type));
     }
 
     private void addRequest(ObjectNode entry, Class<?> type) {
@@ -167,13 +195,17 @@ final class OpenApi {
                     .put("description", "The id of the last message that was received. Overrides 'after'.");
             response.put("description", "An endless stream. x-events has the schema of the data for each event name.");
             content(response, EventStream.TYPE, schemas.of(String.class));
-            EventStream.NAMES.entrySet().stream().sorted(Map.Entry.comparingByValue())
-                    .forEach(event -> response.withObjectProperty("x-events").set(event.getValue(), schemas.of(event.getKey())));
+            EventStream.NAMES.entrySet().stream()
+                    .sorted(Map.Entry.comparingByValue())
+                    .forEach(event ->
+                            response.withObjectProperty("x-events").set(event.getValue(), schemas.of(event.getKey())));
             return;
         }
-        response.put("description", operation.isLong()
-                ? "The job was started. Poll GET /jobs/{job} for its result, whose schema is given in x-result."
-                : "Done.");
+        response.put(
+                "description",
+                operation.isLong()
+                        ? "The job was started. Poll GET /jobs/{job} for its result, whose schema is given in x-result."
+                        : "Done.");
         content(response, JSON, schemas.of(type));
         if (operation.isLong()) {
             response.set("x-result", schemas.of(operation.answer()));
@@ -193,7 +225,10 @@ final class OpenApi {
     }
 
     private static void header(ObjectNode response, String name, String description) {
-        response.withObjectProperty("headers").putObject(name).put("description", description).set("schema", JsonSchemas.type("string"));
+        response.withObjectProperty("headers")
+                .putObject(name)
+                .put("description", description)
+                .set("schema", JsonSchemas.type("string"));
     }
 
     private static void binaryContent(ObjectNode into) {

@@ -1,12 +1,12 @@
 package dev.stardust.ops.api;
 
-import java.util.TreeMap;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Operation;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -41,10 +41,13 @@ public final class Routes {
     }
 
     /** Returns the query parameters of an operation with their types, sorted by name. */
-Map<String, Class<?>> parameters(Operation<?, ?> operation) {
-Map<String, Class<?>> all = new TreeMap<>(operation.parameters());
-if (dryRuns.containsKey(operation)) {all.put(Api.DRY_RUN, boolean.class);}
-return all;}
+    Map<String, Class<?>> parameters(Operation<?, ?> operation) {
+        Map<String, Class<?>> all = new TreeMap<>(operation.parameters());
+        if (dryRuns.containsKey(operation)) {
+            all.put(Api.DRY_RUN, boolean.class);
+        }
+        return all;
+    }
 
     /** Returns all registered operations. */
     public Set<Operation<?, ?>> operations() {

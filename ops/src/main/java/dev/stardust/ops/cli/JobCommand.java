@@ -1,22 +1,34 @@
 package dev.stardust.ops.cli;
 
 import dev.stardust.ops.resource.Api;
-import java.util.concurrent.Callable;
-import java.time.temporal.ChronoUnit;
-import picocli.CommandLine.Model.CommandSpec;
-import java.time.Instant;
-import java.util.List;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Parameters;
-import java.io.PrintWriter;
-import picocli.CommandLine.Spec;
-import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
 import dev.stardust.ops.resource.Api.JobSummary;
+import java.io.PrintWriter;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
-@Command(name = "job", mixinStandardHelpOptions = true, description = "Show a node's long-running operations.", footer = "stardust job ls", subcommands = {JobCommand.Ls.class, JobCommand.Inspect.class})
+@Command(
+        name = "job",
+        mixinStandardHelpOptions = true,
+        description = "Show a node's long-running operations.",
+        footer = "stardust job ls",
+        subcommands = {JobCommand.Ls.class, JobCommand.Inspect.class})
 final class JobCommand {
-    @Command(name = "ls", mixinStandardHelpOptions = true, description = {"List jobs, such as imports, deploys and migrations.", "A node lists the last 500 jobs that were requested through it since it started."}, footer = "stardust job ls --running")
+    @Command(
+            name = "ls",
+            mixinStandardHelpOptions = true,
+            description = {
+                "List jobs, such as imports, deploys and migrations.",
+                "A node lists the last 500 jobs that were requested through it since it started."
+            },
+            footer = "stardust job ls --running")
     static final class Ls implements Callable<Integer> {
         @Mixin
         private NodeOptions node;
@@ -41,7 +53,10 @@ final class JobCommand {
                 TextTable table = new TextTable("ID", "STATE", "STARTED", "REQUEST", "BY", "ERROR");
                 jobs.forEach(job -> table.row(
                         job.job(),
-                        job.state() + (job.finished() == null && job.total() > 0 ? " (" + 100 * job.done() / job.total() + "%)" : ""),
+                        job.state()
+                                + (job.finished() == null && job.total() > 0
+                                        ? " (" + 100 * job.done() / job.total() + "%)"
+                                        : ""),
                         Instant.parse(job.started()).truncatedTo(ChronoUnit.SECONDS),
                         Printable.of(job.request()),
                         job.by(),
@@ -58,12 +73,18 @@ final class JobCommand {
                 if (e.exitCode() != CliException.NOT_FOUND) {
                     throw e;
                 }
-                throw new CliException(CliException.REFUSED, "the node at " + client.address() + " is too old to list its jobs: upgrade it");
+                throw new CliException(
+                        CliException.REFUSED,
+                        "the node at " + client.address() + " is too old to list its jobs: upgrade it");
             }
         }
     }
 
-    @Command(name = "inspect", mixinStandardHelpOptions = true, description = "Print a job's state and result as JSON.", footer = "stardust job inspect 816ae8d6-e47a-49a5-a352-75d665b7fd90")
+    @Command(
+            name = "inspect",
+            mixinStandardHelpOptions = true,
+            description = "Print a job's state and result as JSON.",
+            footer = "stardust job inspect 816ae8d6-e47a-49a5-a352-75d665b7fd90")
     static final class Inspect extends ResultCommand<Api.JobState> {
         @Parameters(paramLabel = "ID", description = "Id of the job.")
         private String id;

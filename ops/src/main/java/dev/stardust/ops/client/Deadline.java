@@ -1,9 +1,9 @@
 package dev.stardust.ops.client;
 
-import java.time.Duration;
-import java.util.concurrent.locks.LockSupport;
-import java.util.concurrent.TimeUnit;
 import dev.stardust.ops.client.StardustException.Code;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 
 /** The time limit of one client call, which may consist of many requests. */
 final class Deadline {
@@ -35,6 +35,9 @@ final class Deadline {
     }
 
     StardustException expired() {
-        return new StardustException(Code.TIMEOUT, "timed out after " + limitMs + " ms of waiting for " + awaited + ": use withTimeout for a longer limit");
+        return new StardustException(
+                Code.TIMEOUT,
+                "timed out after " + limitMs + " ms of waiting for " + awaited
+                        + ": use withTimeout for a longer limit");
     }
 }

@@ -1,13 +1,13 @@
 package dev.stardust.ops.client;
 
-import java.util.Arrays;
+import dev.stardust.ops.client.StardustException.Code;
 import java.io.ByteArrayOutputStream;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.nio.charset.StandardCharsets;
 import java.util.UUID;
-import dev.stardust.ops.client.StardustException.Code;
 
 /** Runs one command in a guest, and collects its output. */
 final class ExecSession {
@@ -56,7 +56,8 @@ final class ExecSession {
         try {
             int sent = 0;
             while (sent < input.length && !closed) {
-                byte[] part = Arrays.copyOfRange(input, sent, sent + Math.min(MAX_INPUT_PART_BYTES, input.length - sent));
+                byte[] part =
+                        Arrays.copyOfRange(input, sent, sent + Math.min(MAX_INPUT_PART_BYTES, input.length - sent));
                 Output response = post("/" + id + "/input", Map.of("input", part), deadline);
                 if (response.ended()) {
                     return;
@@ -78,13 +79,16 @@ final class ExecSession {
             Output part = post("/" + id + "/output", Map.of(), deadline);
             (part.errors() ? stderr : stdout).writeBytes(part.data());
             if (stdout.size() + stderr.size() > (MAX_OUTPUT_MIB << 20)) {
-                throw new StardustException(Code.REFUSED, "the command printed more than " + MAX_OUTPUT_MIB + " MiB: redirect its output to a file");
+                throw new StardustException(
+                        Code.REFUSED,
+                        "the command printed more than " + MAX_OUTPUT_MIB + " MiB: redirect its output to a file");
             }
             if (part.ended()) {
                 if (!part.error().isEmpty()) {
                     throw new StardustException(Code.REFUSED, part.error());
                 }
-                return new ExecResult(part.code(), stdout.toString(StandardCharsets.UTF_8), stderr.toString(StandardCharsets.UTF_8));
+                return new ExecResult(
+                        part.code(), stdout.toString(StandardCharsets.UTF_8), stderr.toString(StandardCharsets.UTF_8));
             }
         }
         throw inputFailure;

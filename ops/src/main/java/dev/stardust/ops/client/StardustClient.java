@@ -1,14 +1,14 @@
 package dev.stardust.ops.client;
 
-import java.time.Duration;
-import java.nio.file.Files;
-import java.io.IOException;
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.ops.client.StardustException.Code;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.nio.file.Path;
 import java.util.function.Predicate;
-import dev.stardust.ops.client.StardustException.Code;
 
 /**
  * A client of a Stardust cluster.
@@ -44,12 +44,17 @@ public final class StardustClient {
      */
     public static StardustClient fromEnvironment() {
         Map<String, String> environment = System.getenv();
-        String usual = Files.isReadable(Path.of("/var/lib/stardust/token")) ? "/var/lib/stardust" : System.getProperty("user.home") + "/.local/share/stardust";
+        String usual = Files.isReadable(Path.of("/var/lib/stardust/token"))
+                ? "/var/lib/stardust"
+                : System.getProperty("user.home") + "/.local/share/stardust";
         Path data = Path.of(environment.getOrDefault("STARDUST_DATA", usual));
         Path address = data.resolve("address");
         return of(
-                environment.getOrDefault("STARDUST_NODE", Files.isReadable(address) ? read(address).strip() : "127.0.0.1:7700"),
-                Path.of(environment.getOrDefault("STARDUST_TOKEN_FILE", data.resolve("token").toString())));
+                environment.getOrDefault(
+                        "STARDUST_NODE",
+                        Files.isReadable(address) ? read(address).strip() : "127.0.0.1:7700"),
+                Path.of(environment.getOrDefault(
+                        "STARDUST_TOKEN_FILE", data.resolve("token").toString())));
     }
 
     /**
@@ -105,9 +110,15 @@ public final class StardustClient {
 
     /** Waits until a VM's guest agent responds and any health check passes. Fails with CONFLICT if the VM stops. */
     public Vm awaitReady(String name) {
-        Vm found = await(name, "be ready", vm -> vm.state().isStopped() || (vm.ready() && (vm.health().isEmpty() || vm.health().equals("healthy"))));
+        Vm found = await(
+                name,
+                "be ready",
+                vm -> vm.state().isStopped()
+                        || (vm.ready() && (vm.health().isEmpty() || vm.health().equals("healthy"))));
         if (found.state().isStopped()) {
-            throw new StardustException(Code.CONFLICT, "VM " + name + " is not running (" + found.reason() + "): see 'stardust logs " + name + "'");
+            throw new StardustException(
+                    Code.CONFLICT,
+                    "VM " + name + " is not running (" + found.reason() + "): see 'stardust logs " + name + "'");
         }
         return found;
     }
@@ -130,7 +141,8 @@ public final class StardustClient {
         if (command.length == 0) {
             throw new StardustException(Code.USAGE, "exec needs a program to run in VM " + vm);
         }
-        return new ExecSession(transport, path("vms", vm), new Deadline(timeout, command[0] + " in VM " + vm)).run(List.of(command), input);
+        return new ExecSession(transport, path("vms", vm), new Deadline(timeout, command[0] + " in VM " + vm))
+                .run(List.of(command), input);
     }
 
     /** Saves a VM's memory, devices and disks under a new name. A running VM keeps running. */

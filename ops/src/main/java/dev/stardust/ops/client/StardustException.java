@@ -2,6 +2,7 @@ package dev.stardust.ops.client;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.stream.Stream;
+
 /** A request that failed. The message is for people, and its wording can change. Programs test {@link #code}. */
 public final class StardustException extends RuntimeException {
     private static final long serialVersionUID = 1;
@@ -39,7 +40,10 @@ public final class StardustException extends RuntimeException {
 
     /** Converts an error response or a failed job. */
     static StardustException of(JsonNode error) {
-        Code code = Stream.of(Code.values()).filter(known -> known.name().equals(error.path("code").asText())).findFirst().orElse(Code.INTERNAL);
+        Code code = Stream.of(Code.values())
+                .filter(known -> known.name().equals(error.path("code").asText()))
+                .findFirst()
+                .orElse(Code.INTERNAL);
         return new StardustException(code, error.path("message").asText());
     }
 

@@ -1,32 +1,32 @@
 package dev.stardust.ops.client;
 
-import java.security.cert.CertificateFactory;
+import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
-import java.nio.file.Files;
-import java.security.GeneralSecurityException;
-import java.net.HttpURLConnection;
-import javax.net.ssl.HttpsURLConnection;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.MapperFeature;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import dev.stardust.ops.client.StardustException.Code;
 import java.io.IOException;
 import java.io.InputStream;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.core.JsonProcessingException;
-import java.security.KeyStore;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.OutputStream;
+import java.net.HttpURLConnection;
+import java.net.SocketTimeoutException;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.cert.Certificate;
+import java.security.cert.CertificateFactory;
+import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSocketFactory;
-import java.net.SocketTimeoutException;
-import java.nio.charset.StandardCharsets;
 import javax.net.ssl.TrustManagerFactory;
-import java.net.URLEncoder;
-import dev.stardust.ops.client.StardustException.Code;
-import com.fasterxml.jackson.databind.MapperFeature;
-import com.fasterxml.jackson.databind.json.JsonMapper;
-import java.net.URI;
-import java.net.URISyntaxException;
-import java.security.cert.Certificate;
 
 /**
  * Sends requests to one node. It uses {@code HttpURLConnection}, which needs no closing and can check a certificate
@@ -52,10 +52,13 @@ final class Transport {
             throw new StardustException(Code.USAGE, "the node's address must be HOST:PORT, not '" + address + "'");
         }
         if (authority == null && !this.address.equals(address)) {
-            throw new StardustException(Code.USAGE, address + " needs the cluster's CA certificate: copy authority.pem from a node's data directory");
+            throw new StardustException(
+                    Code.USAGE,
+                    address + " needs the cluster's CA certificate: copy authority.pem from a node's data directory");
         }
         if (!token.matches("[ -~]+")) {
-            throw new StardustException(Code.USAGE, "the API token must be one line of text, as in a node's token file");
+            throw new StardustException(
+                    Code.USAGE, "the API token must be one line of text, as in a node's token file");
         }
         this.token = token;
         tls = authority == null ? null : trusting(authority);
@@ -82,7 +85,10 @@ final class Transport {
             context.init(null, trust.getTrustManagers(), null);
             return context.getSocketFactory();
         } catch (IOException | GeneralSecurityException e) {
-            throw new StardustException(Code.USAGE, "cannot read the CA certificate " + authority + ": copy authority.pem from a node's data directory", e);
+            throw new StardustException(
+                    Code.USAGE,
+                    "cannot read the CA certificate " + authority + ": copy authority.pem from a node's data directory",
+                    e);
         }
     }
 
@@ -109,13 +115,17 @@ final class Transport {
             String remedy = e instanceof SSLException
                     ? "check that the node uses TLS, and that the CA certificate is from its cluster"
                     : "check the address, and that the node is running";
-            throw new StardustException(Code.UNREACHABLE, "cannot reach the node at " + address + " (" + e.getMessage() + "): " + remedy, e);
+            throw new StardustException(
+                    Code.UNREACHABLE,
+                    "cannot reach the node at " + address + " (" + e.getMessage() + "): " + remedy,
+                    e);
         }
     }
 
     /** Starts a job and returns its result. */
     JsonNode job(String method, String path, Object body, Deadline deadline) {
-        String poll = "/jobs/" + escape(send(method, path, body, deadline).path("job").asText()) + "?waitMs=1000";
+        String poll =
+                "/jobs/" + escape(send(method, path, body, deadline).path("job").asText()) + "?waitMs=1000";
         while (true) {
             JsonNode job = send("GET", poll, null, deadline);
             switch (job.path("state").asText()) {
@@ -162,7 +172,9 @@ final class Transport {
     private JsonNode response(HttpURLConnection http) throws IOException {
         int status = http.getResponseCode();
         if (status == HttpURLConnection.HTTP_UNAUTHORIZED) {
-            throw new StardustException(Code.REFUSED, "the node at " + address + " rejects the API token: use the token file of its cluster");
+            throw new StardustException(
+                    Code.REFUSED,
+                    "the node at " + address + " rejects the API token: use the token file of its cluster");
         }
         try (InputStream in = status < 400 ? http.getInputStream() : http.getErrorStream()) {
             boolean json = in != null && String.valueOf(http.getContentType()).startsWith("application/json");
@@ -170,7 +182,12 @@ final class Transport {
             if (status < 300 && body.isContainerNode()) {
                 return body;
             }
-            throw body.hasNonNull("message") ? StardustException.of(body) : new StardustException(Code.INTERNAL, "unexpected response from " + address + " (HTTP " + status + "): check that it is a Stardust node");
+            throw body.hasNonNull("message")
+                    ? StardustException.of(body)
+                    : new StardustException(
+                            Code.INTERNAL,
+                            "unexpected response from " + address + " (HTTP " + status
+                                    + "): check that it is a Stardust node");
         }
     }
 

@@ -1,7 +1,7 @@
 package dev.stardust.ops.client;
 
-import java.util.Map;
 import com.fasterxml.jackson.annotation.JsonEnumDefaultValue;
+import java.util.Map;
 
 /**
  * The state of a VM at the time of a request.
@@ -13,7 +13,17 @@ import com.fasterxml.jackson.annotation.JsonEnumDefaultValue;
  * @param exitCode the exit code of its main command, or null if that is unknown
  * @param deployment the name of its deployment, or empty
  */
-public record Vm(String name, State state, String reason, String host, int memoryMib, boolean ready, String health, Integer exitCode, String deployment, Map<String, String> labels) {
+public record Vm(
+        String name,
+        State state,
+        String reason,
+        String host,
+        int memoryMib,
+        boolean ready,
+        String health,
+        Integer exitCode,
+        String deployment,
+        Map<String, String> labels) {
     public Vm {
         health = health == null ? "" : health;
         labels = labels == null ? Map.of() : Map.copyOf(labels);

@@ -1,9 +1,10 @@
 package dev.stardust.ops.client;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.List;
 import java.util.Map;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+
 /** The configuration of a new VM. It is immutable: each method returns a changed copy. */
 public final class VmConfig {
     private final ObjectNode fields;
@@ -19,43 +20,43 @@ public final class VmConfig {
 
     /** Boots an image that the cluster already has. */
     public VmConfig image(String image) {
- return with("image", image);
-}
+        return with("image", image);
+    }
 
     /** Sets the guest's RAM (default: 128 MiB). */
     public VmConfig memoryMib(int mib) {
- return with("memory", mib + "MiB");
-}
+        return with("memory", mib + "MiB");
+    }
 
     /** Sets the number of vCPUs (default: 1). */
     public VmConfig cpus(int cpus) {
- return with("cpus", cpus);
-}
+        return with("cpus", cpus);
+    }
 
     /** Sets the main command (default: the image's). The VM stops when the command exits. */
     public VmConfig command(String... command) {
- return with("command", command);
-}
+        return with("command", command);
+    }
 
     /** Sets environment variables for commands in the guest. */
     public VmConfig env(Map<String, String> variables) {
- return with("env", variables);
-}
+        return with("env", variables);
+    }
 
     /** Sets the VM's labels. */
     public VmConfig labels(Map<String, String> labels) {
- return with("labels", labels);
-}
+        return with("labels", labels);
+    }
 
     /** Gives the VM a NAT network (default: none), and publishes any ports, such as {@code "8080:80"}. */
     public VmConfig network(String... ports) {
- return with("networks", List.of(Map.of("ports", ports)));
-}
+        return with("networks", List.of(Map.of("ports", ports)));
+    }
 
     /** Runs the VM on this host (default: the scheduler chooses). */
     public VmConfig host(String host) {
- return with("host", host);
-}
+        return with("host", host);
+    }
 
     /** Sets any field of a VM in a deployment file to a string, number, boolean, list or map. */
     public VmConfig with(String field, Object value) {

@@ -16,11 +16,19 @@ public final class Api {
             .setDefaultPropertyInclusion(JsonInclude.Include.NON_NULL);
 
     public static final Operation<Void, JobState> JOB = Operation.get(
-            "/jobs/{job}", JobState.class, "Return the state, progress and result of a job. With ?waitMs=N, wait up to 30 s for it to finish.").withParameter("waitMs", long.class);
+                    "/jobs/{job}",
+                    JobState.class,
+                    "Return the state, progress and result of a job. With ?waitMs=N, wait up to 30 s for it to finish.")
+            .withParameter("waitMs", long.class);
 
-public static final Operation<Void, JobSummary[]> JOBS = Operation.get("/jobs", JobSummary[].class, "List the jobs of this node, oldest first. With ?running=true, omit finished jobs.").withFlag("running");
+    public static final Operation<Void, JobSummary[]> JOBS = Operation.get(
+                    "/jobs",
+                    JobSummary[].class,
+                    "List the jobs of this node, oldest first. With ?running=true, omit finished jobs.")
+            .withFlag("running");
 
-public static final Operation<Void, JsonNode> DESCRIPTION = Operation.get("/openapi.json", JsonNode.class, "Return the OpenAPI description of this API.");
+    public static final Operation<Void, JsonNode> DESCRIPTION =
+            Operation.get("/openapi.json", JsonNode.class, "Return the OpenAPI description of this API.");
 
     /** The query parameter that asks what a request would do, without doing it. */
     public static final String DRY_RUN = "dry-run";
@@ -38,7 +46,13 @@ public static final Operation<Void, JsonNode> DESCRIPTION = Operation.get("/open
      * @param result the operation's response; a partial result while the job runs
      */
     public record JobState(
-            String job, @OneOf({"running", "done", "failed"}) String state, Long done, Long total, String code, String message, @DescribedAs(Object.class) JsonNode result) {}
+            String job,
+            @OneOf({"running", "done", "failed"}) String state,
+            Long done,
+            Long total,
+            String code,
+            String message,
+            @DescribedAs(Object.class) JsonNode result) {}
 
     /**
      * One row in the list of a node's jobs.
@@ -50,5 +64,15 @@ public static final Operation<Void, JsonNode> DESCRIPTION = Operation.get("/open
      * @param code the error code; missing unless the job has failed
      * @param message the error message; missing unless the job has failed
      */
-    public record JobSummary(String job, String request, String by, @OneOf({"running", "done", "failed"}) String state, String started, String finished, long done, long total, @DescribedAs(schema = "ErrorCode") String code, String message) {}
+    public record JobSummary(
+            String job,
+            String request,
+            String by,
+            @OneOf({"running", "done", "failed"}) String state,
+            String started,
+            String finished,
+            long done,
+            long total,
+            @DescribedAs(schema = "ErrorCode") String code,
+            String message) {}
 }

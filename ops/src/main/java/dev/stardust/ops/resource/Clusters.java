@@ -69,10 +69,11 @@ public final class Clusters {
             .withoutQuorum()
             .withoutGcHold();
     public static final Operation<Void, Standing> STANDING = Operation.get(
-            "/cluster/standing",
-            Standing.class,
-            "Return the generation and revision of this node's copy of the cluster state, even without"
-                    + " a quorum. With ?host=ID, also report whether that host was removed.").withParameter("host", String.class);
+                    "/cluster/standing",
+                    Standing.class,
+                    "Return the generation and revision of this node's copy of the cluster state, even without"
+                            + " a quorum. With ?host=ID, also report whether that host was removed.")
+            .withParameter("host", String.class);
     public static final Operation<Void, Backup> BACKUP = Operation.get(
             "/cluster/backup",
             Backup.class,
@@ -146,7 +147,13 @@ public final class Clusters {
      * @param tls {@code plain}, or the stage of its last {@link Step}; missing from a version without stages
      */
     public record Standing(
-            String host, String cluster, long generation, long revision, boolean member, boolean removed, @OneOf(constants = TlsStage.class) String tls) {
+            String host,
+            String cluster,
+            long generation,
+            long revision,
+            boolean member,
+            boolean removed,
+            @OneOf(constants = TlsStage.class) String tls) {
         /** Creates the response of a version without TLS stages. */
         public Standing(String host, String cluster, long generation, long revision, boolean member, boolean removed) {
             this(host, cluster, generation, revision, member, removed, null);

@@ -163,7 +163,11 @@ public final class Deployments {
      * @param state {@code up to date}, {@code out of date}, or {@code surplus} if the wanted revision does not have the VM
      * @param differences the fields that change at the VM's next boot
      */
-    public record MemberRevision(String vm, Integer revision, @OneOf({"up to date", "out of date", "surplus"}) String state, List<String> differences) {}
+    public record MemberRevision(
+            String vm,
+            Integer revision,
+            @OneOf({"up to date", "out of date", "surplus"}) String state,
+            List<String> differences) {}
 
     /**
      * One revision in the history of a deployment.
@@ -199,7 +203,10 @@ public final class Deployments {
      */
     public record Change(
             String vm,
-            @OneOf(constants = VmChange.Kind.class, value = {"live"}) String change,
+            @OneOf(
+                            constants = VmChange.Kind.class,
+                            value = {"live"})
+                    String change,
             String host,
             boolean freshDisk,
             boolean olderImage,

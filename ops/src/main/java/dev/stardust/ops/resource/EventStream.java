@@ -2,6 +2,7 @@ package dev.stardust.ops.resource;
 
 import java.util.List;
 import java.util.Map;
+
 /**
  * The messages of one client's stream of cluster events, which the API sends as server-sent events. Not thread-safe.
  *

@@ -40,7 +40,12 @@ public final class GuestGc {
      * @param status ok, skipped, failed or timeout
      * @param detail explains the status; may be empty
      */
-    public record ManagedRuntime(@OneOf({"jvm", "hook"}) String kind, String name, @OneOf({"ok", "skipped", "failed", "timeout"}) String status, long tookMs, String detail) {}
+    public record ManagedRuntime(
+            @OneOf({"jvm", "hook"}) String kind,
+            String name,
+            @OneOf({"ok", "skipped", "failed", "timeout"}) String status,
+            long tookMs,
+            String detail) {}
 
     /**
      * One collection.

@@ -10,12 +10,14 @@ import java.util.Map;
  */
 public final class Guests {
     public static final Operation<Void, Log> LOG = Operation.get(
-            "/vms/{vm}/logs", Log.class, "Return the guest's serial port output, starting at byte ?offset=N.").withParameter("offset", long.class);
+                    "/vms/{vm}/logs", Log.class, "Return the guest's serial port output, starting at byte ?offset=N.")
+            .withParameter("offset", long.class);
     public static final Operation<Void, Log> SEEK_LOG = Operation.get(
-            "/vms/{vm}/logs/offset",
-            Log.class,
-            "Return as 'next' the log offset of the first output since ?sinceMs=N, in milliseconds of"
-                    + " the Unix epoch.").withParameter("sinceMs", long.class);
+                    "/vms/{vm}/logs/offset",
+                    Log.class,
+                    "Return as 'next' the log offset of the first output since ?sinceMs=N, in milliseconds of"
+                            + " the Unix epoch.")
+            .withParameter("sinceMs", long.class);
     public static final Operation<Typed, Printed> CONSOLE = Operation.post(
                     "/vms/{vm}/console",
                     Typed.class,

@@ -1,19 +1,20 @@
 package dev.stardust.ops.resource;
 
-import dev.stardust.vm.catalog.ImageBoot;
-import dev.stardust.vm.image.BootRequest;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.vm.catalog.ImageBoot;
+import dev.stardust.vm.image.BootRequest;
 import java.util.List;
 import java.util.Map;
 
 /** The API operations for disk images, kernels and bases. A base is a saved template of a running VM. */
 public final class Images {
     public static final Operation<Void, Image[]> LIST = Operation.get(
-            "/images",
-            Image[].class,
-            "List all images. With ?unused=true, list only those that no VM, base or snapshot uses.").withFlag("unused");
+                    "/images",
+                    Image[].class,
+                    "List all images. With ?unused=true, list only those that no VM, base or snapshot uses.")
+            .withFlag("unused");
     public static final Operation<Void, Inspected> INSPECT = Operation.get(
             "/images/{image}", Inspected.class, "Return an image with its origin and the VMs and bases that use it.");
     public static final Operation<Named, Named> TAG = Operation.post(
@@ -26,10 +27,12 @@ public final class Images {
                     "/images", Import.class, Imported.class, "Import an image from a file on the node's host.")
             .asJob();
     public static final Operation<Void, Sought> SEEK = Operation.get(
-            "/registries/seek",
-            Sought.class,
-            "Resolve the image name in ?name= to a local image, or to the registries that it would be"
-                    + " pulled from. With &remote=true, ignore the names of local images.").withParameter("name", String.class).withFlag("remote");
+                    "/registries/seek",
+                    Sought.class,
+                    "Resolve the image name in ?name= to a local image, or to the registries that it would be"
+                            + " pulled from. With &remote=true, ignore the names of local images.")
+            .withParameter("name", String.class)
+            .withFlag("remote");
     public static final Operation<Pull, Imported> PULL = Operation.post(
                     "/images/pull", Pull.class, Imported.class, "Pull an image from an image registry.")
             .asJob();
@@ -94,7 +97,8 @@ public final class Images {
      * @param sha256 the hash of the raw disk
      * @param boot its boot options; missing for a plain data disk
      */
-    public record Image(String name, String manifest, long sizeBytes, String sha256, @DescribedAs(ImageBoot.class) JsonNode boot) {}
+    public record Image(
+            String name, String manifest, long sizeBytes, String sha256, @DescribedAs(ImageBoot.class) JsonNode boot) {}
 
     /**
      * An image with its origin and its users.
@@ -178,7 +182,11 @@ public final class Images {
      * @param boot boot options that override those found in the image
      */
     public record Pull(
-            @Needed String reference, String name, boolean plainHttp, Map<String, Login> logins, @DescribedAs(BootRequest.class) JsonNode boot) {}
+            @Needed String reference,
+            String name,
+            boolean plainHttp,
+            Map<String, Login> logins,
+            @DescribedAs(BootRequest.class) JsonNode boot) {}
 
     /**
      * A request to push an image to a registry.

@@ -1,6 +1,7 @@
 package dev.stardust.ops.resource;
 
 import dev.stardust.vm.persistence.save.BootState;
+
 /** The API operations for the persistent memory of VMs. */
 public final class Memories {
     public static final Operation<Void, Status> SHOW = Operation.get(
@@ -73,7 +74,12 @@ public final class Memories {
      * @param durability local or replicated
      */
     public record Settings(
-            int sizeMib, int maxMib, int reserveMib, @OneOf({"local", "replicated"}) String durability, int saveEveryS, boolean secureBoot) {}
+            int sizeMib,
+            int maxMib,
+            int reserveMib,
+            @OneOf({"local", "replicated"}) String durability,
+            int saveEveryS,
+            boolean secureBoot) {}
 
     /**
      * The memory of a VM.

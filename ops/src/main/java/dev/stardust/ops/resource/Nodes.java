@@ -1,9 +1,9 @@
 package dev.stardust.ops.resource;
 
-import dev.stardust.vm.catalog.HostState;
-import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.scheduler.placement.DrainPlan;
+import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.qemu.Accelerator;
 import java.util.List;
 
 /** The API operations for nodes and cluster membership: status, join, drain and removal. */
@@ -88,7 +88,8 @@ public final class Nodes {
      * @param to the target host, or empty
      * @param reason why the VM has not moved, or empty
      */
-    public record Leaving(String name, @OneOf(constants = DrainPlan.Fate.class) String state, String to, String reason) {}
+    public record Leaving(
+            String name, @OneOf(constants = DrainPlan.Fate.class) String state, String to, String reason) {}
 
     /** A host that was removed, with the VMs and volumes that were lost with it. */
     public record Removed(String name, List<String> vms, List<String> volumes) {}
@@ -122,7 +123,13 @@ public final class Nodes {
      * @param hypervisors the hypervisors of its host; missing until it is a member
      */
     public record Self(
-            String id, String name, @OneOf({"standby", "starting", "member"}) String state, String cluster, String address, long pid, Hypervisors hypervisors) {}
+            String id,
+            String name,
+            @OneOf({"standby", "starting", "member"}) String state,
+            String cluster,
+            String address,
+            long pid,
+            Hypervisors hypervisors) {}
 
     /**
      * The hypervisors that are available on a host.
@@ -316,7 +323,10 @@ public final class Nodes {
     public record Host(
             String id,
             String name,
-            @OneOf(constants = HostState.class, value = {"joining", "incomplete"}) String state,
+            @OneOf(
+                            constants = HostState.class,
+                            value = {"joining", "incomplete"})
+                    String state,
             String address,
             @OneOf({"leader", "voter", "listener", "none"}) String role,
             int vms,

@@ -58,7 +58,12 @@ public final class Resizes {
      *
      * @param device the name of a detached disk
      */
-    public record AddDevice(@DescribedAs(schema = "VolumeSpec") JsonNode volume, @DescribedAs(schema = "NewDiskSpec") JsonNode disk, @DescribedAs(schema = "NetworkSpec") JsonNode network, String device, Integer timeoutS) {}
+    public record AddDevice(
+            @DescribedAs(schema = "VolumeSpec") JsonNode volume,
+            @DescribedAs(schema = "NewDiskSpec") JsonNode disk,
+            @DescribedAs(schema = "NetworkSpec") JsonNode network,
+            String device,
+            Integer timeoutS) {}
 
     /**
      * A request to detach a device.
@@ -83,5 +88,11 @@ public final class Resizes {
      * @param path the mount point in the guest
      */
     public record Attachment(
-            String name, @OneOf({"disk", "network", "volume", "directory"}) String type, boolean attached, String source, String path, Long sizeBytes, boolean readOnly) {}
+            String name,
+            @OneOf({"disk", "network", "volume", "directory"}) String type,
+            boolean attached,
+            String source,
+            String path,
+            Long sizeBytes,
+            boolean readOnly) {}
 }

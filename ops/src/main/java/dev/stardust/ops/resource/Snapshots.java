@@ -161,7 +161,11 @@ public final class Snapshots {
      * @param state the id of the saved CPU and device state, or missing
      * @param devices the device reports, for the snapshot types memory and device, and for disks with includeDevices
      */
-    public record Inspected(@JsonUnwrapped Snapshot snapshot, Vms.Made of, String state, @DescribedAs(Vms.Device[].class) JsonNode devices) {
+    public record Inspected(
+            @JsonUnwrapped Snapshot snapshot,
+            Vms.Made of,
+            String state,
+            @DescribedAs(Vms.Device[].class) JsonNode devices) {
         /** Creates the details without CPU and device state. */
         public Inspected(Snapshot snapshot, Vms.Made of) {
             this(snapshot, of, null, null);

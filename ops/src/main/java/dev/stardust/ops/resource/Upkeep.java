@@ -9,11 +9,19 @@ import java.util.Map;
  */
 public final class Upkeep {
     public static final Operation<Void, Events> EVENTS = Operation.get(
-            "/events",
-            Events.class,
-            "Return the latest events of all live hosts. Use ?name= to select one VM, deployment or"
-                    + " host, ?after=CURSOR for newer events, and ?after=all to start at the oldest.").withParameter("name", String.class).withParameter("after", String.class);
-public static final Operation<Void, EventStream> EVENT_STREAM = Operation.get("/events/stream", EventStream.class, "Follow new events as server-sent events. The header Last-Event-ID or ?after=CURSOR resumes a" + " stream, ?after=all starts at the oldest event, and ?name= selects one object.").withParameter("name", String.class).withParameter("after", String.class);
+                    "/events",
+                    Events.class,
+                    "Return the latest events of all live hosts. Use ?name= to select one VM, deployment or"
+                            + " host, ?after=CURSOR for newer events, and ?after=all to start at the oldest.")
+            .withParameter("name", String.class)
+            .withParameter("after", String.class);
+    public static final Operation<Void, EventStream> EVENT_STREAM = Operation.get(
+                    "/events/stream",
+                    EventStream.class,
+                    "Follow new events as server-sent events. The header Last-Event-ID or ?after=CURSOR resumes a"
+                            + " stream, ?after=all starts at the oldest event, and ?name= selects one object.")
+            .withParameter("name", String.class)
+            .withParameter("after", String.class);
     public static final Operation<Void, Explanation> EXPLAIN = Operation.get(
             "/vms/{vm}/explanation", Explanation.class, "Explain why a VM is on its host, or why it is waiting.");
     public static final Operation<Void, Balance> BALANCE = Operation.get(
@@ -21,7 +29,8 @@ public static final Operation<Void, EventStream> EVENT_STREAM = Operation.get("/
                     Balance.class,
                     "List the migrations that would balance the cluster. With ?force=true, include those that"
                             + " break network connections.")
-            .withQuorum().withFlag("force");
+            .withQuorum()
+            .withFlag("force");
     public static final Operation<Void, Balance> REBALANCE = Operation.post(
                     "/rebalance",
                     Void.class,

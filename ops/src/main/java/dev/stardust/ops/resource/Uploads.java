@@ -22,9 +22,10 @@ public final class Uploads {
             .withoutAudit()
             .withoutGcHold();
     public static final Operation<Void, Part> GET = Operation.get(
-            "/uploads/{upload}/parts",
-            Part.class,
-            "Download up to 1 MiB of a file from ?offset=N. The data is empty at the end of the file.").withParameter("offset", long.class);
+                    "/uploads/{upload}/parts",
+                    Part.class,
+                    "Download up to 1 MiB of a file from ?offset=N. The data is empty at the end of the file.")
+            .withParameter("offset", long.class);
     public static final Operation<Void, State> END = Operation.post(
                     "/uploads/{upload}/end",
                     Void.class,

@@ -1,10 +1,10 @@
 package dev.stardust.ops.resource;
 
-import dev.stardust.hypervisor.metrics.Latency;
-import dev.stardust.vm.actor.VmState;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.hypervisor.metrics.Latency;
+import dev.stardust.vm.actor.VmState;
 import java.util.List;
 import java.util.Map;
 
@@ -89,7 +89,10 @@ public final class Vms {
             Boolean ready,
             @OneOf({"", "starting", "healthy", "unhealthy"}) String health,
             Integer exitCode,
-            @OneOf(constants = VmState.class, value = {"lost", "unknown"}) String state,
+            @OneOf(
+                            constants = VmState.class,
+                            value = {"lost", "unknown"})
+                    String state,
             String reason,
             String host,
             String hostId,
@@ -270,7 +273,10 @@ public final class Vms {
     public record CpuSocket(int cpus, int memoryMib) {}
 
     /** The metrics of a virtual device, by name. */
-    public record Metrics(Map<String, Long> counters, Map<String, Long> gauges, @DescribedAs(value = Latency.class, map = true) JsonNode latencies) {}
+    public record Metrics(
+            Map<String, Long> counters,
+            Map<String, Long> gauges,
+            @DescribedAs(value = Latency.class, map = true) JsonNode latencies) {}
 
     /**
      * A request to resize a VM's memory balloon, the memory that the guest returns to the host.

@@ -59,7 +59,12 @@ public final class Volumes {
      * @param copies the state of its replicas; missing from an older node
      */
     public record Volume(
-            String name, String host, long sizeBytes, List<String> vms, @OneOf({"local", "replicated"}) String durability, CopyState copies) {
+            String name,
+            String host,
+            long sizeBytes,
+            List<String> vms,
+            @OneOf({"local", "replicated"}) String durability,
+            CopyState copies) {
         /** A volume as an older node describes it. */
         public Volume(String name, String host, long sizeBytes, List<String> vms) {
             this(name, host, sizeBytes, vms, null, null);
@@ -72,7 +77,9 @@ public final class Volumes {
      * @param state of a local volume {@code single} or {@code unavailable}; of a replicated volume {@code pending}, {@code
      *     healthy}, {@code syncing} or {@code degraded}
      */
-    public record CopyState(@OneOf({"single", "unavailable", "pending", "healthy", "syncing", "degraded"}) String state, String reason) {}
+    public record CopyState(
+            @OneOf({"single", "unavailable", "pending", "healthy", "syncing", "degraded"}) String state,
+            String reason) {}
 
     /**
      * A request to create a volume.
@@ -81,7 +88,8 @@ public final class Volumes {
      * @param host the name or id of the volume's host; missing for the node that receives the request
      * @param durability {@code local}, the default, or {@code replicated} for every VM that writes to the volume
      */
-    public record Create(@Needed String name, String size, String host, @OneOf({"local", "replicated"}) String durability) {
+    public record Create(
+            @Needed String name, String size, String host, @OneOf({"local", "replicated"}) String durability) {
         /** A local volume. */
         public Create(String name, String size, String host) {
             this(name, size, host, null);

@@ -1,13 +1,14 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.cluster.event.Happening;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.event.Happening;
 import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.StringJoiner;
 import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
 /** A client's position in the event log of each host, written as {@code HOST:NUMBER[:TIME],...}. */
 final class EventCursor {
     private static final String OLDEST = "all";
@@ -39,7 +40,8 @@ final class EventCursor {
         for (String text : cursor.split(",", -1)) {
             Matcher part = PART.matcher(text);
             if (!part.matches()) {
-                throw new ClusterException(ErrorCode.USAGE,
+                throw new ClusterException(
+                        ErrorCode.USAGE,
                         "the value of 'after' or Last-Event-ID must be 'all' or the cursor from an earlier response");
             }
             long atMs = part.group(3) == null ? 0 : Long.parseLong(part.group(3));

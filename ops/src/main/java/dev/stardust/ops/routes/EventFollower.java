@@ -1,23 +1,23 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.cluster.event.EventDesk;
+import dev.stardust.cluster.event.EventDesk.Page;
+import dev.stardust.cluster.event.Happening;
+import dev.stardust.ops.resource.EventStream;
+import dev.stardust.ops.routes.EventCursor.Position;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.concurrent.CompletableFuture;
 import java.util.Deque;
-import dev.stardust.cluster.event.EventDesk;
-import dev.stardust.ops.resource.EventStream;
-import dev.stardust.cluster.event.Happening;
 import java.util.List;
 import java.util.Map;
-import org.apache.ratis.protocol.Message;
 import java.util.PriorityQueue;
 import java.util.Set;
-import javax.net.ssl.SSLEngineResult.Status;
-import java.util.concurrent.TimeUnit;
 import java.util.TreeMap;
-import dev.stardust.cluster.event.EventDesk.Page;
-import dev.stardust.ops.routes.EventCursor.Position;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLEngineResult.Status;
+import org.apache.ratis.protocol.Message;
 
 /**
  * Follows the event logs of all hosts for one client. The cursor is its only lasting state, so any node can resume the
@@ -84,7 +84,11 @@ final class EventFollower implements EventStream {
         Map<String, CompletableFuture<Page>> pages = new TreeMap<>();
         for (String host : logs.hosts()) {
             // The page starts with the last seen event, which proves that the log still has it.
-            pages.put(host, logs.read(host, skipHistory ? NEWEST : Math.max(0, position(host).number() - 1)));
+            pages.put(
+                    host,
+                    logs.read(
+                            host,
+                            skipHistory ? NEWEST : Math.max(0, position(host).number() - 1)));
         }
         List<String> silent = new ArrayList<>();
         List<Deque<Step>> steps = new ArrayList<>();
@@ -158,7 +162,9 @@ final class EventFollower implements EventStream {
     /** Finds the last event up to the time of {@code at}. Returns {@code at} if the host stops responding. */
     private Position seek(String host, Page oldest, Position at) {
         Position found = Position.START;
-        for (Page page = oldest; page != null; page = logs.read(host, found.number()).join()) {
+        for (Page page = oldest;
+                page != null;
+                page = logs.read(host, found.number()).join()) {
             Position last = lastUntil(page, at.atMs());
             if (last.number() <= found.number()) {
                 return found;
@@ -177,7 +183,8 @@ final class EventFollower implements EventStream {
 
     /** Merges by time, but keeps each host's order even if its clock was set back, because the cursor relies on it. */
     private List<Message> merge(List<Deque<Step>> hosts) {
-        PriorityQueue<Deque<Step>> queue = new PriorityQueue<>(Comparator.comparingLong(steps -> steps.getFirst().to().atMs()));
+        PriorityQueue<Deque<Step>> queue = new PriorityQueue<>(
+                Comparator.comparingLong(steps -> steps.getFirst().to().atMs()));
         hosts.stream().filter(steps -> !steps.isEmpty()).forEach(queue::add);
         List<Message> messages = new ArrayList<>();
         while (!queue.isEmpty()) {

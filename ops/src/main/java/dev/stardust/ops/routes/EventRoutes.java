@@ -1,17 +1,13 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.api.Call;
-import dev.stardust.ops.resource.EventStream;
-import dev.stardust.cluster.event.Happening;
-import java.util.stream.Stream;
 import dev.stardust.cluster.event.EventDesk;
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.event.Happening;
+import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.EventStream;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.vm.catalog.Picture;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -23,17 +19,17 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
-import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Handles the API requests for events. It merges the event logs of all live hosts in time order. */
 final class EventRoutes {
 
-    private final Supplier<Member> node; private final HostEventLogs logs;
+    private final Supplier<Member> node;
+    private final HostEventLogs logs;
 
     EventRoutes(Supplier<Member> node) {
-        this.node = node; logs = new HostEventLogs(node);
+        this.node = node;
+        logs = new HostEventLogs(node);
     }
 
     void addTo(Routes routes) {
@@ -42,14 +38,20 @@ final class EventRoutes {
                 call -> events(
                         call.all("name").stream().findFirst().orElse(""),
                         call.all("after").stream().findFirst().orElse(null)));
-routes.on(Upkeep.EVENT_STREAM, this::follow);}
+        routes.on(Upkeep.EVENT_STREAM, this::follow);
+    }
 
-private CompletionStage<EventStream> follow(Call<Void> call) {
-// A browser reconnects to the same URL, so the header takes precedence.
-String cursor = Stream.of(EventStream.LAST_ID, "after").flatMap(source -> call.all(source).stream()).filter(value -> !value.isEmpty()).findFirst().orElse(null);
-EventStream stream = new EventFollower(logs, call.all("name").stream().findFirst().orElse(""), cursor);
-return node.get().catalog().shown().thenApply(picture -> stream);
-}
+    private CompletionStage<EventStream> follow(Call<Void> call) {
+        // A browser reconnects to the same URL, so the header takes precedence.
+        String cursor = Stream.of(EventStream.LAST_ID, "after")
+                .flatMap(source -> call.all(source).stream())
+                .filter(value -> !value.isEmpty())
+                .findFirst()
+                .orElse(null);
+        EventStream stream =
+                new EventFollower(logs, call.all("name").stream().findFirst().orElse(""), cursor);
+        return node.get().catalog().shown().thenApply(picture -> stream);
+    }
 
     /** @param cursor the number of the last seen event of each host; null for the latest events */
     private CompletionStage<Upkeep.Events> events(String name, String cursor) {
@@ -58,7 +60,9 @@ return node.get().catalog().shown().thenApply(picture -> stream);
         Map<String, EventCursor.Position> known = EventCursor.parse(cursor);
         Map<String, CompletableFuture<EventDesk.Page>> pages = new TreeMap<>();
         for (String host : picture.hosts().keySet()) {
-            long after = cursor == null ? -1 : known.getOrDefault(host, EventCursor.Position.START).number();
+            long after = cursor == null
+                    ? -1
+                    : known.getOrDefault(host, EventCursor.Position.START).number();
             pages.put(host, logs.fetch(host, after, name));
         }
         return CompletableFuture.allOf(pages.values().toArray(CompletableFuture[]::new))
@@ -74,15 +78,11 @@ return node.get().catalog().shown().thenApply(picture -> stream);
                         }
                         known.put(host, new EventCursor.Position(page.upTo(), 0));
                         more |= cursor != null && page.events().size() == EventDesk.PAGE;
-                        page.events()
-                                .forEach(event -> events.add(describe(event, picture.hostName(host))));
+                        page.events().forEach(event -> events.add(describe(event, picture.hostName(host))));
                     }
                     events.sort(Comparator.comparing(event -> Instant.parse(event.time())));
                     return new Upkeep.Events(
-                            markEarlierVms(events, member.catalog().now()),
-                            EventCursor.format(known),
-                            more,
-                            silent);
+                            markEarlierVms(events, member.catalog().now()), EventCursor.format(known), more, silent);
                 });
     }
 
@@ -118,4 +118,15 @@ return node.get().catalog().shown().thenApply(picture -> stream);
         return marked;
     }
 
-static Upkeep.Event describe(Happening event, String hostName) { return new Upkeep.Event(Instant.ofEpochMilli(event.atMs()).toString(), hostName, event.kind(), event.name(), event.text(), event.by(), event.vmId(), null);}}
+    static Upkeep.Event describe(Happening event, String hostName) {
+        return new Upkeep.Event(
+                Instant.ofEpochMilli(event.atMs()).toString(),
+                hostName,
+                event.kind(),
+                event.name(),
+                event.text(),
+                event.by(),
+                event.vmId(),
+                null);
+    }
+}

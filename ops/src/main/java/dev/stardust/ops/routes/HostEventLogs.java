@@ -1,17 +1,17 @@
 package dev.stardust.ops.routes;
 
-import java.util.concurrent.CompletableFuture;
-import java.time.Duration;
 import dev.stardust.cluster.event.EventDesk;
-import java.util.HashMap;
-import java.util.Map;
-import dev.stardust.vm.catalog.Picture;
-import java.util.Set;
-import java.util.function.Supplier;
-import java.util.concurrent.TimeUnit;
 import dev.stardust.cluster.event.EventDesk.Page;
 import dev.stardust.ops.member.Member;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 
 /** Reads the event logs of the hosts. Streams at the same position share a read, so idle streams add no traffic. */
 final class HostEventLogs implements EventFollower.Logs {
@@ -49,9 +49,14 @@ final class HostEventLogs implements EventFollower.Logs {
             recent.clear();
             clearedNs = System.nanoTime();
         }
-        if (after == EventFollower.NEWEST) {return fetch(host, after, "");}
-// A shared page that is empty may predate the event that the caller has seen, and would look like a lost event.
-return recent.computeIfAbsent(new Key(host, after), key -> fetch(host, after, "")).thenCompose(page -> page != null && page.events().isEmpty() ? fetch(host, after, "") : CompletableFuture.completedFuture(page));
+        if (after == EventFollower.NEWEST) {
+            return fetch(host, after, "");
+        }
+        // A shared page that is empty may predate the event that the caller has seen, and would look like a lost event.
+        return recent.computeIfAbsent(new Key(host, after), key -> fetch(host, after, ""))
+                .thenCompose(page -> page != null && page.events().isEmpty()
+                        ? fetch(host, after, "")
+                        : CompletableFuture.completedFuture(page));
     }
 
     /** Sends an {@link EventDesk.Read}. The result is null if the host does not respond. */
@@ -62,7 +67,8 @@ return recent.computeIfAbsent(new Key(host, after), key -> fetch(host, after, ""
             return CompletableFuture.completedFuture(null);
         }
         return member.hosts()
-                .<EventDesk.Read, Page>ask(host, EventDesk.NAME, TIMEOUT, "events", replyTo -> new EventDesk.Read(after, name, replyTo))
+                .<EventDesk.Read, Page>ask(
+                        host, EventDesk.NAME, TIMEOUT, "events", replyTo -> new EventDesk.Read(after, name, replyTo))
                 .exceptionally(silent -> null)
                 .toCompletableFuture();
     }

@@ -1,27 +1,24 @@
 package dev.stardust.ops.api;
 
-import java.util.ArrayList;
-import dev.stardust.vm.spec.DeploymentSchema;
-import dev.stardust.ops.resource.Deployments;
-import java.nio.file.Files;
-import java.io.IOException;
-import java.util.Map;
-import java.nio.file.Path;
-import java.util.regex.Pattern;
-import java.util.Set;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.ops.resource.Guests;
-import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Vms;
+import dev.stardust.vm.spec.DeploymentSchema;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -36,38 +33,57 @@ class ApiDescriptionTest {
         assertTrue(schemas.at("/VmsDetails/properties").has("kernel"), "what is in one object is described so");
         assertTrue(schemas.at("/ImagesKernel/properties").has("default"));
         for (JsonNode reference : api.findValues("$ref")) {
-            assertTrue(api.at(reference.asText().substring(1)).isObject(), reference.asText());}
-assertEquals(OpenApi.constants().size(), Set.copyOf(api.findValuesAsText("operationId")).size());
-assertEquals("vmsShutDown", api.at("/paths/~1vms~1{vm}~1shut-down/post/operationId").asText());
-}
+            assertTrue(api.at(reference.asText().substring(1)).isObject(), reference.asText());
+        }
+        assertEquals(
+                OpenApi.constants().size(),
+                Set.copyOf(api.findValuesAsText("operationId")).size());
+        assertEquals(
+                "vmsShutDown",
+                api.at("/paths/~1vms~1{vm}~1shut-down/post/operationId").asText());
+    }
 
-private static JsonNode describeAll() {
-Routes routes = new Routes().dryRun(Deployments.DEPLOY, Deployments.PLAN);
-OpenApi.constants().keySet().forEach(operation -> routes.on(operation, call -> null));
-return OpenApi.describe(routes);
-}
+    private static JsonNode describeAll() {
+        Routes routes = new Routes().dryRun(Deployments.DEPLOY, Deployments.PLAN);
+        OpenApi.constants().keySet().forEach(operation -> routes.on(operation, call -> null));
+        return OpenApi.describe(routes);
+    }
 
-@Test
-void declaresEachQueryParameterThatASummaryNames() {
-for (JsonNode operation : describeAll().findParents("operationId")) {
-List<String> declared = operation.path("parameters").findValuesAsText("name");
-Pattern.compile("[?&]([A-Za-z-]+)=").matcher(operation.path("summary").asText()).results().forEach(name -> assertTrue(declared.contains(name.group(1)), operation::toString));
-}}
+    @Test
+    void declaresEachQueryParameterThatASummaryNames() {
+        for (JsonNode operation : describeAll().findParents("operationId")) {
+            List<String> declared = operation.path("parameters").findValuesAsText("name");
+            Pattern.compile("[?&]([A-Za-z-]+)=")
+                    .matcher(operation.path("summary").asText())
+                    .results()
+                    .forEach(name -> assertTrue(declared.contains(name.group(1)), operation::toString));
+        }
+    }
 
-@Test
-void onlyABundlesConfigurationIsAnObjectWithoutFields() {
-List<String> opaque = new ArrayList<>();
-describeAll().at("/components/schemas").properties().forEach(schema -> schema.getValue().path("properties").properties().stream().filter(field -> field.getValue().equals(JsonSchemas.type("object"))).forEach(field -> opaque.add(schema.getKey() + "." + field.getKey())));
-assertEquals(List.of("BundlesContents.vm"), opaque);
-}
+    @Test
+    void onlyABundlesConfigurationIsAnObjectWithoutFields() {
+        List<String> opaque = new ArrayList<>();
+        describeAll()
+                .at("/components/schemas")
+                .properties()
+                .forEach(schema -> schema.getValue().path("properties").properties().stream()
+                        .filter(field -> field.getValue().equals(JsonSchemas.type("object")))
+                        .forEach(field -> opaque.add(schema.getKey() + "." + field.getKey())));
+        assertEquals(List.of("BundlesContents.vm"), opaque);
+    }
 
-@Test
-void describesEachFieldInTheManualOfTheDeploymentFile() throws IOException {
-JsonNode schemas = DeploymentSchema.schemas();
-List<String> fields = Pattern.compile("(?m)^[|] `(?:placement[.])?([A-Za-z]+)`").matcher(Files.readString(Path.of("../docs/reference/deployment-file.md"))).results().map(row -> row.group(1)).toList();
-assertTrue(fields.size() > 90, fields::toString);
-fields.forEach(field -> assertTrue(schemas.findValues("properties").stream().anyMatch(map -> map.has(field)), field));
-}
+    @Test
+    void describesEachFieldInTheManualOfTheDeploymentFile() throws IOException {
+        JsonNode schemas = DeploymentSchema.schemas();
+        List<String> fields = Pattern.compile("(?m)^[|] `(?:placement[.])?([A-Za-z]+)`")
+                .matcher(Files.readString(Path.of("../docs/reference/deployment-file.md")))
+                .results()
+                .map(row -> row.group(1))
+                .toList();
+        assertTrue(fields.size() > 90, fields::toString);
+        fields.forEach(
+                field -> assertTrue(schemas.findValues("properties").stream().anyMatch(map -> map.has(field)), field));
+    }
 
     @ParameterizedTest
     @CsvSource(

@@ -1,7 +1,5 @@
 package dev.stardust.ops.api;
 
-import dev.stardust.ops.resource.Api;
-import java.util.stream.Stream;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -11,6 +9,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Vms;
@@ -21,6 +20,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -34,7 +34,8 @@ class ApiServerTest {
 
     @BeforeEach
     void start() {
-        Routes routes = new Routes().on(Vms.MIGRATE, call -> new CompletableFuture<>())
+        Routes routes = new Routes()
+                .on(Vms.MIGRATE, call -> new CompletableFuture<>())
                 .on(Vms.STOP, call -> {
                     stopped.add(call.word("vm"));
                     return CompletableFuture.completedFuture(new Named(call.word("vm")));
@@ -80,12 +81,17 @@ class ApiServerTest {
         assertEquals(ErrorCode.USAGE.exitCode(), refused.exitCode());
     }
 
-@Test
-void listsRunningAndFailedJobs() {
-ApiClient client = new ApiClient(address, TOKEN);
-assertThrows(CliException.class, () -> client.postText("/deployments", "x", Map.of()));
-String id = client.post("/vms/web/migrate", Map.of("to", "b")).path("job").asText();
-assertEquals(List.of("POST /deployments failed USAGE", "POST /vms/web/migrate running null"), Stream.of(client.ask(Api.JOBS, null)).map(job -> job.request() + " " + job.state() + " " + job.code()).toList());
-assertEquals(List.of(id), client.get("/jobs?running=true").findValuesAsText("job"));
-}
+    @Test
+    void listsRunningAndFailedJobs() {
+        ApiClient client = new ApiClient(address, TOKEN);
+        assertThrows(CliException.class, () -> client.postText("/deployments", "x", Map.of()));
+        String id =
+                client.post("/vms/web/migrate", Map.of("to", "b")).path("job").asText();
+        assertEquals(
+                List.of("POST /deployments failed USAGE", "POST /vms/web/migrate running null"),
+                Stream.of(client.ask(Api.JOBS, null))
+                        .map(job -> job.request() + " " + job.state() + " " + job.code())
+                        .toList());
+        assertEquals(List.of(id), client.get("/jobs?running=true").findValuesAsText("job"));
+    }
 }

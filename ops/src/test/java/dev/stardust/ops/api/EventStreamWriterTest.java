@@ -1,31 +1,32 @@
 package dev.stardust.ops.api;
 
-import java.util.ArrayList;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.CompletableFuture;
-import dev.stardust.ops.resource.EventStream;
-import java.io.IOException;
-import java.net.InetAddress;
-import java.util.List;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.resource.EventStream;
+import dev.stardust.ops.resource.EventStream.Message;
+import dev.stardust.ops.resource.Upkeep;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import java.io.UncheckedIOException;
-import dev.stardust.ops.resource.Upkeep;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import java.net.URI;
 import org.junit.jupiter.api.Timeout;
-import dev.stardust.ops.resource.EventStream.Message;
 
 @Timeout(120)
 class EventStreamWriterTest {
     private final int port = LocalCluster.freePortBase(1);
 
     private ApiServer serve(EventStream stream) {
-        ApiServer server = new ApiServer(new Routes().on(Upkeep.EVENT_STREAM, call -> CompletableFuture.completedStage(stream)), "secret");
+        ApiServer server = new ApiServer(
+                new Routes().on(Upkeep.EVENT_STREAM, call -> CompletableFuture.completedStage(stream)), "secret");
         server.start("127.0.0.1", port);
         return server;
     }
@@ -34,7 +35,9 @@ class EventStreamWriterTest {
     private Socket get(String path) throws IOException {
         Socket socket = new Socket(InetAddress.getLoopbackAddress(), port);
         socket.setSoTimeout(60_000);
-        socket.getOutputStream().write(("GET /v1" + path + " HTTP/1.0\r\nAuthorization: Bearer secret\r\n\r\n").getBytes(StandardCharsets.UTF_8));
+        socket.getOutputStream()
+                .write(("GET /v1" + path + " HTTP/1.0\r\nAuthorization: Bearer secret\r\n\r\n")
+                        .getBytes(StandardCharsets.UTF_8));
         return socket;
     }
 
@@ -62,12 +65,16 @@ class EventStreamWriterTest {
             }
             for (Socket client : clients) {
                 String text = read(client, 400);
-                assertTrue(text.contains("\r\n\r\nevent: gap\ndata: {\"host\":\"one\",\"reason\":\"expired\",\"missed\":2}\nid: a:3\n\n"), text);
+                assertTrue(
+                        text.contains(
+                                "\r\n\r\nevent: gap\ndata: {\"host\":\"one\",\"reason\":\"expired\",\"missed\":2}\nid: a:3\n\n"),
+                        text);
             }
             assertEquals("412", status("/events/stream"));
             assertEquals("200", status("/jobs"));
             clients.get(0).close();
-            LocalCluster.await("a stream is accepted again", 60_000, () -> status("/events/stream").equals("200"));
+            LocalCluster.await("a stream is accepted again", 60_000, () -> status("/events/stream")
+                    .equals("200"));
             assertTrue(server.listening());
         } finally {
             for (Socket client : clients) {
@@ -82,10 +89,11 @@ class EventStreamWriterTest {
         AtomicInteger producedMib = new AtomicInteger();
         CompletableFuture<Thread> writer = new CompletableFuture<>();
         try (ApiServer server = serve(() -> {
-            writer.complete(Thread.currentThread());
-            producedMib.incrementAndGet();
-            return List.of(new Message("all", new EventStream.Status(List.of("x".repeat(1 << 20)))));
-        }); Socket client = get("/events/stream")) {
+                    writer.complete(Thread.currentThread());
+                    producedMib.incrementAndGet();
+                    return List.of(new Message("all", new EventStream.Status(List.of("x".repeat(1 << 20)))));
+                });
+                Socket client = get("/events/stream")) {
             writer.get().join();
             assertTrue(producedMib.get() < 32, "only the socket buffers may fill up: " + producedMib);
             assertTrue(read(client, 32 << 20).length() < (32 << 20));

@@ -1,31 +1,32 @@
 package dev.stardust.ops.client;
 
-import org.junit.jupiter.api.AfterAll;
-import dev.stardust.ops.resource.Api;
-import dev.stardust.ops.api.ApiServer;
-import dev.stardust.cluster.security.Authority;
-import org.junit.jupiter.api.BeforeAll;
-import java.util.concurrent.CompletableFuture;
-import dev.stardust.ops.api.Door;
-import java.time.Duration;
-import java.nio.file.Files;
-import java.io.IOException;
-import java.time.Instant;
-import dev.stardust.ops.demo.LocalCluster;
-import java.util.Map;
-import java.util.Optional;
-import java.nio.file.Path;
-import dev.stardust.ops.api.Routes;
-import javax.net.ssl.SSLContext;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
-import dev.stardust.ops.resource.Vms;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.Credentials;
+import dev.stardust.ops.api.ApiServer;
+import dev.stardust.ops.api.Door;
+import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.client.StardustException.Code;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.resource.Vms;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import javax.net.ssl.SSLContext;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Tests TLS and failures against a server with scripted handlers. PortableApiTest uses real nodes. */
 class StardustClientTest {
@@ -36,15 +37,23 @@ class StardustClientTest {
     @BeforeAll
     static void start() {
         Routes routes = new Routes()
-            .on(Vms.GET, call -> CompletableFuture.completedStage(Api.JSON.convertValue(Map.of("name", "web", "state", call.word("vm"), "reason", "kernel panic"), Vms.Details.class)))
-            .on(Vms.MIGRATE, call -> new CompletableFuture<>());
+                .on(
+                        Vms.GET,
+                        call -> CompletableFuture.completedStage(Api.JSON.convertValue(
+                                Map.of("name", "web", "state", call.word("vm"), "reason", "kernel panic"),
+                                Vms.Details.class)))
+                .on(Vms.MIGRATE, call -> new CompletableFuture<>());
         SSLContext tls = new Credentials(AUTHORITY, "node.invalid", Instant::now).context();
         server = new ApiServer(routes, new Door() {
             @Override
-            public String token() {return "secret";}
+            public String token() {
+                return "secret";
+            }
 
             @Override
-            public Optional<SSLContext> tls() {return Optional.of(tls);}
+            public Optional<SSLContext> tls() {
+                return Optional.of(tls);
+            }
         });
         int port = LocalCluster.freePortBase(1);
         server.start("127.0.0.1", port);
@@ -52,7 +61,9 @@ class StardustClientTest {
     }
 
     @AfterAll
-    static void stop() {server.close();}
+    static void stop() {
+        server.close();
+    }
 
     private static void fails(Code code, String phrase, Executable call) {
         StardustException e = assertThrows(StardustException.class, call);
@@ -65,10 +76,14 @@ class StardustClientTest {
         Path token = Files.writeString(directory.resolve("token"), "secret\n");
         fails(Code.USAGE, "authority.pem", () -> StardustClient.of("https://" + address, token));
         Path authority = Files.writeString(directory.resolve("authority.pem"), AUTHORITY.publicText());
-        assertEquals(Vm.State.RUNNING, StardustClient.of("https://" + address, token).vm("running").state());
-        fails(Code.REFUSED, "token", () -> StardustClient.of(address, "wrong", authority).migrate("web", "b"));
+        assertEquals(
+                Vm.State.RUNNING,
+                StardustClient.of("https://" + address, token).vm("running").state());
+        fails(Code.REFUSED, "token", () -> StardustClient.of(address, "wrong", authority)
+                .migrate("web", "b"));
         Files.writeString(authority, Authority.make("other", Instant.now()).publicText());
-        fails(Code.UNREACHABLE, "CA certificate", () -> StardustClient.of(address, token).vm("running"));
+        fails(Code.UNREACHABLE, "CA certificate", () -> StardustClient.of(address, token)
+                .vm("running"));
     }
 
     @Test
@@ -88,6 +103,7 @@ class StardustClientTest {
     void rejectsInvalidArguments() {
         fails(Code.USAGE, "HOST:PORT", () -> StardustClient.of(address + "/v1", "secret", null));
         fails(Code.USAGE, "one line", () -> StardustClient.of(address, "a\nb", null));
-        fails(Code.USAGE, "invalid name", () -> StardustClient.of(address, "secret", null).remove("web/migrate"));
+        fails(Code.USAGE, "invalid name", () -> StardustClient.of(address, "secret", null)
+                .remove("web/migrate"));
     }
 }

@@ -1,48 +1,61 @@
 package dev.stardust.ops.routes;
 
-import java.util.ArrayList;
-import java.util.concurrent.CompletableFuture;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
 import dev.stardust.cluster.event.EventDesk;
 import dev.stardust.cluster.event.Happening;
-import java.util.HashSet;
-import java.util.stream.IntStream;
-import java.util.List;
-import java.util.Map;
-import java.util.Optional;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.util.Random;
-import java.util.Set;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.Test;
-import java.util.TreeMap;
-import dev.stardust.ops.resource.Upkeep;
-import org.junit.jupiter.params.provider.ValueSource;
-import static org.junit.jupiter.api.Assertions.assertEquals;
 import dev.stardust.ops.resource.EventStream.Gap;
 import dev.stardust.ops.resource.EventStream.Message;
 import dev.stardust.ops.resource.EventStream.Status;
+import dev.stardust.ops.resource.Upkeep;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class EventFollowerTest {
-    private final Map<String, List<Happening>> hosts = new TreeMap<>(Map.of("a", new ArrayList<>(), "b", new ArrayList<>()));
+    private final Map<String, List<Happening>> hosts =
+            new TreeMap<>(Map.of("a", new ArrayList<>(), "b", new ArrayList<>()));
     private final Set<String> silent = new HashSet<>();
     private final Set<String> removed = new HashSet<>();
     private String cursor = "all";
 
     private final EventFollower.Logs logs = new EventFollower.Logs() {
         @Override
-        public Set<String> hosts() {return hosts.keySet();}
+        public Set<String> hosts() {
+            return hosts.keySet();
+        }
 
         @Override
-        public String hostName(String host) {return host;}
+        public String hostName(String host) {
+            return host;
+        }
 
         @Override
-        public boolean isRemoved(String host) {return removed.contains(host);}
+        public boolean isRemoved(String host) {
+            return removed.contains(host);
+        }
 
         @Override
         public CompletableFuture<EventDesk.Page> read(String host, long after) {
             List<Happening> log = hosts.get(host);
-            List<Happening> page = log.stream().skip(after < 0 ? Math.max(0, log.size() - EventDesk.PAGE) : 0).filter(event -> event.number() > after).limit(EventDesk.PAGE).toList();
-            return CompletableFuture.completedFuture(silent.contains(host) ? null : new EventDesk.Page(page, last(page.isEmpty() ? log : page)));
+            List<Happening> page = log.stream()
+                    .skip(after < 0 ? Math.max(0, log.size() - EventDesk.PAGE) : 0)
+                    .filter(event -> event.number() > after)
+                    .limit(EventDesk.PAGE)
+                    .toList();
+            return CompletableFuture.completedFuture(
+                    silent.contains(host) ? null : new EventDesk.Page(page, last(page.isEmpty() ? log : page)));
         }
     };
 
@@ -58,10 +71,19 @@ class EventFollowerTest {
     private List<Object> resume(String name) {
         List<Object> seen = new ArrayList<>();
         while (seen.size() < 1_000) {
-            Optional<Message> next = Stream.generate(new EventFollower(logs, name, cursor)::poll).limit(10).flatMap(List::stream).filter(message -> !(message.data() instanceof Status)).findFirst();
-            if (next.isEmpty()) {break;}
+            Optional<Message> next = Stream.generate(new EventFollower(logs, name, cursor)::poll)
+                    .limit(10)
+                    .flatMap(List::stream)
+                    .filter(message -> !(message.data() instanceof Status))
+                    .findFirst();
+            if (next.isEmpty()) {
+                break;
+            }
             cursor = next.get().cursor();
-            seen.add(next.get().data() instanceof Upkeep.Event event ? event.name() : next.get().data());
+            seen.add(
+                    next.get().data() instanceof Upkeep.Event event
+                            ? event.name()
+                            : next.get().data());
         }
         return seen;
     }
@@ -69,10 +91,13 @@ class EventFollowerTest {
     @Test
     void resumesAfterEachEventEvenIfClocksJump() {
         Random clock = new Random(1);
-        IntStream.range(0, 250).forEach(i -> hosts.keySet().forEach(host -> add(host, 1 + clock.nextInt(50), host + i)));
+        IntStream.range(0, 250)
+                .forEach(i -> hosts.keySet().forEach(host -> add(host, 1 + clock.nextInt(50), host + i)));
         List<Object> seen = resume("");
         assertEquals(500, seen.size());
-        hosts.forEach((host, log) -> assertEquals(log.stream().map(Happening::name).toList(), seen.stream().filter(name -> name.toString().startsWith(host)).toList()));
+        hosts.forEach((host, log) -> assertEquals(
+                log.stream().map(Happening::name).toList(),
+                seen.stream().filter(name -> name.toString().startsWith(host)).toList()));
         cursor = "all";
         assertEquals(List.of("b249"), resume("b249"));
     }

@@ -1,14 +1,15 @@
 package dev.stardust.vm.spec;
 
-import java.util.HashSet;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.util.regex.Pattern;
 import java.util.Set;
+import java.util.regex.Pattern;
+
 /**
  * Derives the JSON schemas of a deployment file from its parser. The parser runs on a simulated file that has every
  * nested map and list, and {@link FieldReader} reports each field that the parser requests.
@@ -45,7 +46,10 @@ public final class DeploymentSchema {
             second.fieldsByPath.get(path).properties().forEach(field -> {
                 JsonNode first = fields.putIfAbsent(field.getKey(), field.getValue());
                 if (first != null && !first.path("type").equals(field.getValue().path("type"))) {
-                    fields.putObject(field.getKey()).putArray("oneOf").add(first).add(field.getValue());
+                    fields.putObject(field.getKey())
+                            .putArray("oneOf")
+                            .add(first)
+                            .add(field.getValue());
                 }
             });
             ObjectNode schema = type("object").put("additionalProperties", false);

@@ -38,13 +38,13 @@ public record DeploymentSpec(String name, List<VmSpec> vms, Update update) {
     /** Parses a file and overrides the replica count of the entries named in {@code counts}, which must have one. */
     public static DeploymentSpec parse(String fileName, String text, Map<String, Integer> counts) {
         FieldReader.Errors errors = new FieldReader.Errors(fileName, null);
-DeploymentSpec spec = read(errors, NodeParser.parse(fileName, text), counts);
-errors.throwIfAny();
-return spec;
-}
+        DeploymentSpec spec = read(errors, NodeParser.parse(fileName, text), counts);
+        errors.throwIfAny();
+        return spec;
+    }
 
-static DeploymentSpec read(FieldReader.Errors errors, Node document, Map<String, Integer> counts) {
-Map<String, Integer> unused = new TreeMap<>(counts);
+    static DeploymentSpec read(FieldReader.Errors errors, Node document, Map<String, Integer> counts) {
+        Map<String, Integer> unused = new TreeMap<>(counts);
         FieldReader fields = new FieldReader(errors, "", document);
         String name = fields.requiredText("name", VmFields.NAME, VmFields.NAME_RULE);
         List<Node> groups = fields.list("vms", MAX_VMS);

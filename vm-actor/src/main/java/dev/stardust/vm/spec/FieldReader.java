@@ -1,7 +1,6 @@
 package dev.stardust.vm.spec;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.util.function.Supplier;
 import dev.stardust.vm.spec.Node.Entry;
 import dev.stardust.vm.spec.Node.Kind;
 import dev.stardust.vm.spec.Node.ListNode;
@@ -15,6 +14,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 
 /**
@@ -22,7 +22,7 @@ import java.util.regex.Pattern;
  * as its default. {@link #finish} then reports the unknown fields.
  */
 final class FieldReader {
-static final Node EMPTY_MAP = new MapNode(null, List.of());
+    static final Node EMPTY_MAP = new MapNode(null, List.of());
 
     private static final int MAX_SHOWN = 40;
 
@@ -41,9 +41,10 @@ static final Node EMPTY_MAP = new MapNode(null, List.of());
         private final List<SpecError> list = new ArrayList<>();
 
         /** Receives the requested fields while the schema is derived. Null when a real file is parsed. */
-private final DeploymentSchema schema;
+        private final DeploymentSchema schema;
 
-Errors(String file, DeploymentSchema schema) {this.schema = schema;
+        Errors(String file, DeploymentSchema schema) {
+            this.schema = schema;
             this.file = file;
         }
 
@@ -62,7 +63,10 @@ Errors(String file, DeploymentSchema schema) {this.schema = schema;
     FieldReader(Errors errors, String path, Node node) {
         this.errors = errors;
         this.path = path;
-        this.at = node.at(); if (errors.schema != null) {errors.schema.addMap(path);}
+        this.at = node.at();
+        if (errors.schema != null) {
+            errors.schema.addMap(path);
+        }
         if (!(node instanceof MapNode map)) {
             errors.add(node.at(), path, "expected a map of fields, got " + describe(node));
             return;
@@ -93,7 +97,8 @@ Errors(String file, DeploymentSchema schema) {this.schema = schema;
     }
 
     /** Reads a string that matches the pattern. Numbers are accepted as strings. */
-    String text(String field, String otherwise, Pattern pattern, String what) { declare(field, () -> DeploymentSchema.text(pattern, what));
+    String text(String field, String otherwise, Pattern pattern, String what) {
+        declare(field, () -> DeploymentSchema.text(pattern, what));
         Node node = take(field);
         if (node == null) {
             return otherwise;
@@ -109,7 +114,9 @@ Errors(String file, DeploymentSchema schema) {this.schema = schema;
 
     /** Reads a required string. */
     String requiredText(String field, Pattern pattern, String what) {
-        if (errors.schema != null) {errors.schema.require(path, field);} else if (!has(field)) {
+        if (errors.schema != null) {
+            errors.schema.require(path, field);
+        } else if (!has(field)) {
             known.add(field);
             error(field, "missing required field: expected " + what);
             return "";
@@ -117,7 +124,10 @@ Errors(String file, DeploymentSchema schema) {this.schema = schema;
         return text(field, "", pattern, what);
     }
 
-    int wholeNumber(String field, int otherwise, int least, int most) { declare(field, () -> DeploymentSchema.type("integer").put("minimum", least).put("maximum", most));
+    int wholeNumber(String field, int otherwise, int least, int most) {
+        declare(
+                field,
+                () -> DeploymentSchema.type("integer").put("minimum", least).put("maximum", most));
         Node node = take(field);
         if (node == null) {
             return otherwise;
@@ -134,7 +144,8 @@ Errors(String file, DeploymentSchema schema) {this.schema = schema;
         return otherwise;
     }
 
-    boolean flag(String field, boolean otherwise) { declare(field, () -> DeploymentSchema.type("boolean"));
+    boolean flag(String field, boolean otherwise) {
+        declare(field, () -> DeploymentSchema.type("boolean"));
         Node node = take(field);
         if (node == null) {
             return otherwise;
@@ -152,7 +163,8 @@ Errors(String file, DeploymentSchema schema) {this.schema = schema;
     }
 
     /** A size in MiB. */
-    int sizeMib(String field, int otherwise, int leastMib, int mostMib, String what) { declare(field, () -> DeploymentSchema.type("string").put("description", what));
+    int sizeMib(String field, int otherwise, int leastMib, int mostMib, String what) {
+        declare(field, () -> DeploymentSchema.type("string").put("description", what));
         Node node = take(field);
         if (node == null) {
             return otherwise;
@@ -168,7 +180,11 @@ Errors(String file, DeploymentSchema schema) {this.schema = schema;
     }
 
     /** Reads the items of a list. An absent list is empty. */
-    List<Node> list(String field, int most) { declare(field, () -> DeploymentSchema.list(most, DeploymentSchema.type("string")));Node node = take(field);if (node == null) { return errors.schema == null ? List.of() : List.of(EMPTY_MAP);
+    List<Node> list(String field, int most) {
+        declare(field, () -> DeploymentSchema.list(most, DeploymentSchema.type("string")));
+        Node node = take(field);
+        if (node == null) {
+            return errors.schema == null ? List.of() : List.of(EMPTY_MAP);
         }
         if (!(node instanceof ListNode list)) {
             error(field, "expected a list, got " + describe(node));
@@ -184,7 +200,10 @@ Errors(String file, DeploymentSchema schema) {this.schema = schema;
     }
 
     /** Whether the field is present and is a list. */
-    boolean isList(String field) { if (errors.schema != null) {return errors.schema.alternative();}
+    boolean isList(String field) {
+        if (errors.schema != null) {
+            return errors.schema.alternative();
+        }
         Entry entry = entries.get(field);
         return entry != null && entry.value() instanceof ListNode;
     }
@@ -200,7 +219,8 @@ Errors(String file, DeploymentSchema schema) {this.schema = schema;
             } else {
                 error(field, "expected each item to be " + what + ", got " + describe(node));
             }
-        } declare(field, () -> DeploymentSchema.list(most, DeploymentSchema.text(pattern, what)));
+        }
+        declare(field, () -> DeploymentSchema.list(most, DeploymentSchema.text(pattern, what)));
         return texts;
     }
 
@@ -210,7 +230,10 @@ Errors(String file, DeploymentSchema schema) {this.schema = schema;
     }
 
     /** Reads a map of strings to strings. */
-    Map<String, String> texts(String field, int most, Pattern key, Pattern value, String what) { declare(field, () -> DeploymentSchema.type("object").put("maxProperties", most).set("additionalProperties", DeploymentSchema.type("string")));
+    Map<String, String> texts(String field, int most, Pattern key, Pattern value, String what) {
+        declare(field, () -> DeploymentSchema.type("object")
+                .put("maxProperties", most)
+                .set("additionalProperties", DeploymentSchema.type("string")));
         Node node = take(field);
         if (node == null) {
             return Map.of();
@@ -248,9 +271,13 @@ Errors(String file, DeploymentSchema schema) {this.schema = schema;
         });
     }
 
-    private void declare(String field, Supplier<ObjectNode> schema) { if (errors.schema != null) {errors.schema.addField(path, field, schema.get());}}
+    private void declare(String field, Supplier<ObjectNode> schema) {
+        if (errors.schema != null) {
+            errors.schema.addField(path, field, schema.get());
+        }
+    }
 
-private Node take(String field) {
+    private Node take(String field) {
         known.add(field);
         Entry entry = entries.get(field);
         return entry == null ? null : entry.value();
