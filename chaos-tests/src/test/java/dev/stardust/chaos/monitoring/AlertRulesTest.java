@@ -1,0 +1,37 @@
+package dev.stardust.chaos.monitoring;
+
+import dev.stardust.chaos.Cli;
+import java.util.stream.Collectors;
+import dev.stardust.chaos.External;
+import java.nio.file.Files;
+import java.io.IOException;
+import java.util.List;
+import java.util.regex.MatchResult;
+import java.nio.file.Path;
+import java.util.regex.Pattern;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+/** Tests the alert rules with promtool. */
+class AlertRulesTest {
+    private static final Path RULES = Prometheus.EXAMPLES.resolve("alerts.yml");
+    private static final Path CASES = Cli.home().resolve("chaos-tests/src/test/resources/monitoring/alerts-test.yml");
+
+    @Test
+    void alertsFireOnTimeAndResolve() throws IOException {
+        String output = External.run(120, List.of(Prometheus.program("promtool"), "test", "rules", CASES.toString()));
+        assertTrue(output.contains("SUCCESS"), output);
+    }
+
+    @Test
+    void everyAlertIsTestedAndDocumented() throws IOException {
+        assertTrue(alertsIn(RULES).contains("StardustNoQuorum"));
+        assertEquals(alertsIn(RULES), alertsIn(CASES));
+        assertEquals(alertsIn(RULES), alertsIn(Cli.home().resolve("docs/guides/monitoring.md")));
+    }
+
+    private static Set<String> alertsIn(Path file) throws IOException {
+        return Pattern.compile("Stardust[A-Z]\\w+").matcher(Files.readString(file)).results().map(MatchResult::group).collect(Collectors.toSet());
+    }
+}

@@ -1,0 +1,200 @@
+package dev.stardust.chaos.monitoring;
+
+import org.junit.jupiter.api.io.CleanupMode;
+import dev.stardust.chaos.Cli;
+import java.util.stream.Collectors;
+import dev.stardust.chaos.External;
+import java.nio.file.Files;
+import dev.stardust.ops.demo.GuestLog;
+import java.io.IOException;
+import dev.stardust.vm.catalog.Json;
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
+import dev.stardust.ops.demo.LocalCluster;
+import java.util.Map;
+import dev.stardust.chaos.Operator;
+import java.nio.file.Path;
+import java.util.regex.Pattern;
+import dev.stardust.ops.local.Polling;
+import java.util.Random;
+import java.util.Set;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import java.util.TreeSet;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import dev.stardust.ops.demo.LocalCluster.Member;
+
+/** Follows two nodes with TLS from standby to the loss of their quorum, while Prometheus scrapes them. */
+@Timeout(600)
+class MonitoringTest {
+    /** Exists only while a host is dead; see {@link MonitoringFaultTest}. */
+    private static final String HOST_DEAD = "stardust_cluster_host_dead";
+
+    @TempDir(cleanup = CleanupMode.ON_SUCCESS)
+    Path directory;
+
+    private Operator operator;
+    private Endpoint anonymous;
+    private Endpoint first;
+    private Endpoint second;
+
+    @Test
+    void metricsFollowTheClusterAndFeedTheDashboard() throws Exception {
+        try (LocalCluster nodes = new LocalCluster(directory)) {
+            startNodes(nodes);
+            checkStandby();
+            checkAccess();
+            formCluster(nodes);
+            try (Prometheus prometheus = new Prometheus(nodes, first.token())) {
+                prometheus.awaitData("sum(up) == 2");
+                checkStore();
+                checkVmAndSnapshots();
+                checkMigrations();
+                checkExposition();
+                checkQueries(prometheus);
+                checkLostQuorum(nodes);
+                prometheus.awaitData("ALERTS{alertname='StardustNoQuorum'}");
+                prometheus.awaitData("ALERTS{alertname='StardustMigrationFailed',alertstate='firing'}");
+            }
+        }
+    }
+
+    private void startNodes(LocalCluster nodes) throws Exception {
+        int ports = LocalCluster.freePortBase(2);
+        for (Member node : List.of(nodes.add(1, ports), nodes.add(2, ports))) {
+            nodes.start(node);
+            nodes.awaitState(node, "standby", Operator.LIMIT_MS);
+        }
+        operator = new Operator(nodes, nodes.member("node-1"));
+        String token = operator.out("cluster metrics-token").strip();
+        first = new Endpoint(nodes.member("node-1").portBase(), token);
+        second = new Endpoint(nodes.member("node-2").portBase(), token);
+        anonymous = new Endpoint(first.port(), null);
+    }
+
+    private void checkStandby() {
+        assertNotReady("standby");
+        first.await("node_info{host='node-1'}", 1);
+        first.awaitAbove("host_disk_free_bytes", 0);
+        first.await("migration_duration_seconds_count{outcome='failure'}", 0);
+    }
+
+    private void assertNotReady(String state) {
+        first.await("node_state{state='" + state + "'}", 1);
+        assertEquals("ok\n", anonymous.get("/healthz"));
+        assertEquals(503, anonymous.status("/readyz"));
+        assertEquals(503, anonymous.send("HEAD", "/readyz").statusCode());
+        assertTrue(anonymous.send("GET", "/readyz").body().startsWith(state + ": "));
+    }
+
+    private void checkAccess() throws IOException {
+        Endpoint admin = new Endpoint(first.port(), Files.readString(operator.nodes().tokenFile()).strip());
+        assertEquals(200, admin.status("/metrics"));
+        assertEquals(401, anonymous.status("/metrics"));
+        assertEquals(401, new Endpoint(first.port(), "wrong").status("/metrics"));
+        assertEquals(401, first.status("/v1/vms/unbounded"), "the metrics token must not open the API");
+        assertEquals(404, admin.status("/v1/unbounded"));
+        assertEquals(404, admin.status("/v1/jobs/unbounded-1"));
+        assertEquals(404, admin.status("/v1/jobs/unbounded-2"));
+        first.await("api_requests_total{route='other',status='401'}", 1);
+        first.await("api_requests_total{route='other',status='404'}", 1);
+        first.await("api_requests_total{route='GET /v1/jobs/{job}',status='404'}", 2);
+        first.awaitAbove("api_request_duration_seconds_sum{route='GET /v1/jobs/{job}'}", 0);
+        assertFalse(first.get("/metrics").contains("unbounded"));
+    }
+
+    private void formCluster(LocalCluster nodes) throws Exception {
+        nodes.client(operator.at()).post("/cluster/init?secure=true", Map.of());
+        first.await("raft_is_leader", 1);
+        first.await("cluster_hosts{state='alive'}", 1);
+        operator.at("node-2").out("cluster join 127.0.0.1:" + first.port() + " --token " + operator.out("cluster token").strip());
+        first.await("cluster_hosts{state='alive'}", 2);
+        first.await("raft_voters", 2);
+        first.awaitAbove("raft_applied_index", first.value("raft_applied_index"));
+        first.awaitAbove("lease_renewals_total", 0);
+        first.awaitAbove("lease_remaining_seconds", 0);
+        assertEquals("ok\n", anonymous.get("/readyz"));
+    }
+
+    private void checkStore() throws Exception {
+        first.await("store_chunks", 0);
+        byte[] content = new byte[1 << 20];
+        new Random(1).nextBytes(content);
+        Path image = Files.write(directory.resolve("small.raw"), content);
+        operator.nodes().client(operator.at()).post("/images", Map.of("name", "small", "path", image.toString()));
+        first.await("api_job_duration_seconds_count{outcome='success'}", 1);
+        second.awaitAbove("store_stored_bytes", content.length - 1);
+        first.await("replication_progress_ratio", 1);
+        first.await("replication_single_copy_chunks", 0);
+    }
+
+    private void checkVmAndSnapshots() throws Exception {
+        first.await("host_memory_reserved_bytes", 0);
+        Cli.of(operator.nodes(), operator.at()).run("run", "--name=watched", "--host=node-1", "--memory=32MiB", "--args=fill_mib=8 ws_mib=1 random_pct=100 rate_mibs=0").ok();
+        Polling.await("the guest has filled its memory", Operator.LIMIT_MS, () -> GuestLog.read(operator.at().serialLog("watched")).last().isPresent());
+        first.await("vms{state='running'}", 1);
+        second.await("vms{state='running'}", 0);
+        first.awaitAbove("host_memory_reserved_bytes", 32 << 20);
+        operator.out("snapshot create watched");
+        first.await("snapshot_duration_seconds_count{outcome='success'}", 1);
+        second.await("cluster_snapshots", 1);
+    }
+
+    private void checkMigrations() throws Exception {
+        assertNotEquals(0, operator.type("migrate watched --to node-2 --bandwidth 1MiB/s --timeout 1s").code());
+        first.await("migration_duration_seconds_count{outcome='failure'}", 1);
+        first.await("api_job_duration_seconds_count{outcome='failure'}", 1);
+        operator.out("migrate watched --to node-2");
+        first.await("migration_duration_seconds_count{outcome='success'}", 1);
+        first.awaitAbove("migration_downtime_seconds_sum{outcome='success'}", 0);
+        first.awaitAbove("migration_sent_bytes_total", 0);
+        first.await("vms{state='running'}", 0);
+        second.await("vms{state='running'}", 1);
+
+        ProcessHandle.of(Long.parseLong(operator.of("watched", "workerPid"))).orElseThrow().destroyForcibly();
+        second.await("vms{state='failed'}", 1);
+        second.await("vm_failures_total", 1);
+    }
+
+    private void checkExposition() throws IOException {
+        String text = first.get("/metrics");
+        assertFalse(text.contains("watched"), "VM names must not become labels");
+        Path file = Files.writeString(directory.resolve("metrics.txt"), text);
+        External.run(60, List.of("sh", "-c", "\"$0\" check metrics < \"$1\"", Prometheus.program("promtool"), file.toString()));
+        Set<String> exported = matches("# TYPE stardust_(\\w+)(?<!_max) ", text + "# TYPE " + HOST_DEAD + " ");
+        assertEquals(exported, matches("\\| `stardust_(\\w+)`", Files.readString(Cli.home().resolve("docs/reference/metrics.md"))));
+    }
+
+    private static void checkQueries(Prometheus prometheus) throws IOException {
+        String dashboard = Files.readString(Prometheus.EXAMPLES.resolve("dashboard.json"));
+        List<String> queries = Json.read(dashboard, JsonNode.class).findValuesAsText("expr");
+        assertFalse(queries.isEmpty());
+        queries.forEach(query -> prometheus.awaitData(query.replace("$job", "stardust").replace("$__rate_interval", "10m")));
+        matches("label_values\\((\\w+)", dashboard).forEach(prometheus::awaitData);
+
+        // The tests of promtool invent their input, so they would not notice a misspelled metric.
+        Set<String> selectors = matches("(stardust_\\w+(?:\\{(?!status)[^}]*})?)", Files.readString(Prometheus.EXAMPLES.resolve("alerts.yml")));
+        selectors.remove(HOST_DEAD);
+        selectors.forEach(prometheus::awaitData);
+    }
+
+    private void checkLostQuorum(LocalCluster nodes) {
+        LocalCluster.killHost(nodes.member("node-2"));
+        first.await("lease_remaining_seconds", 0);
+        assertNotReady("no_quorum");
+        first.await("raft_has_leader", 0);
+        first.await("cluster_hosts{state='alive'}", Double.NaN);
+        first.await("vms{state='running'}", 0);
+        first.awaitAbove("store_chunks", 0);
+    }
+
+    private static Set<String> matches(String pattern, String text) {
+        Set<String> found = Pattern.compile(pattern).matcher(text).results().map(match -> match.group(1)).collect(Collectors.toCollection(TreeSet::new));
+        assertFalse(found.isEmpty(), pattern);
+        return found;
+    }
+}

@@ -1,0 +1,303 @@
+# Tests for "promtool test rules". Each fault starts at minute 10 and is over by minute 50. Its alert must fire on
+# time, and must resolve. An expression without exp_samples must return nothing.
+rule_files:
+  - ../../../../../examples/monitoring/alerts.yml
+evaluation_interval: 1m
+tests:
+  - name: StardustNodeUnreachable
+    interval: 1m
+    input_series:
+      - series: up{job="stardust",instance="a"}
+        values: 1x9 0x39 1x39
+    promql_expr_test:
+      - {eval_time: 11m, expr: &NodeUnreachable 'ALERTS{alertname="StardustNodeUnreachable",alertstate="firing"}'}
+      - eval_time: 12m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustNodeUnreachable",alertstate="firing"})
+        exp_samples: [{labels: '{instance="a",severity="warning"}', value: 1}]
+      - {eval_time: 70m, expr: *NodeUnreachable}
+
+  - name: StardustNodeNotReady
+    interval: 1m
+    input_series:
+      - series: stardust_node_state{job="stardust",instance="a",state="starting"}
+        values: 0x9 1x39 0x39
+      - series: stardust_node_state{job="stardust",instance="a",state="ready"}
+        values: 1x9 0x39 1x39
+    promql_expr_test:
+      - {eval_time: 14m, expr: &NodeNotReady 'ALERTS{alertname="StardustNodeNotReady",alertstate="firing"}'}
+      - eval_time: 15m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustNodeNotReady",alertstate="firing"})
+        exp_samples: [{labels: '{instance="a",state="starting",severity="warning"}', value: 1}]
+      - {eval_time: 70m, expr: *NodeNotReady}
+
+  - name: StardustNoQuorum
+    interval: 1m
+    input_series:
+      - series: stardust_node_state{job="stardust",instance="a",state="no_quorum"}
+        values: 0x9 1x39 0x39
+      - series: stardust_node_state{job="stardust",instance="a",state="ready"}
+        values: 1x9 0x39 1x39
+      - series: stardust_node_state{job="stardust",instance="b",state="no_quorum"}
+        values: 1x89
+      - series: stardust_node_state{job="stardust",instance="b",state="ready"}
+        values: 0x89
+    promql_expr_test:
+      - {eval_time: 10m, expr: &NoQuorum 'ALERTS{alertname="StardustNoQuorum",alertstate="firing"}'}
+      - eval_time: 11m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustNoQuorum",alertstate="firing"})
+        exp_samples: [{labels: '{severity="critical"}', value: 1}]
+      - {eval_time: 70m, expr: *NoQuorum}
+
+  - name: StardustQuorumAtRisk
+    interval: 1m
+    input_series:
+      - series: stardust_cluster_voters_alive{job="stardust",instance="a"}
+        values: 4x9 3x39 4x39
+      - series: stardust_raft_voters{job="stardust",instance="a"}
+        values: 5x89
+    promql_expr_test:
+      - {eval_time: 19m, expr: &QuorumAtRisk 'ALERTS{alertname="StardustQuorumAtRisk",alertstate="firing"}'}
+      - eval_time: 20m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustQuorumAtRisk",alertstate="firing"})
+        exp_samples: [{labels: '{severity="warning"}', value: 1}]
+      - {eval_time: 70m, expr: *QuorumAtRisk}
+
+  - name: StardustHostDead
+    interval: 1m
+    input_series:
+      - series: stardust_cluster_host_dead{job="stardust",instance="a",host="c"}
+        values: _x10 1x39 stale
+      - series: stardust_cluster_host_dead{job="stardust",instance="b",host="c"}
+        values: _x10 1x39 stale
+    promql_expr_test:
+      - {eval_time: 10m, expr: &HostDead 'ALERTS{alertname="StardustHostDead",alertstate="firing"}'}
+      - eval_time: 11m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustHostDead",alertstate="firing"})
+        exp_samples: [{labels: '{host="c",severity="critical"}', value: 1}]
+      - {eval_time: 70m, expr: *HostDead}
+
+  - name: StardustLeaseLost
+    interval: 1m
+    input_series:
+      - series: stardust_lease_losses_total{job="stardust",instance="a"}
+        values: 0x9 1x79
+    promql_expr_test:
+      - {eval_time: 9m, expr: &LeaseLost 'ALERTS{alertname="StardustLeaseLost",alertstate="firing"}'}
+      - eval_time: 10m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustLeaseLost",alertstate="firing"})
+        exp_samples: [{labels: '{instance="a",severity="warning"}', value: 1}]
+      - {eval_time: 70m, expr: *LeaseLost}
+
+  - name: StardustFrequentElections
+    interval: 1m
+    input_series:
+      - series: stardust_raft_term{job="stardust",instance="a"}
+        values: 1x6 2 3 4 5x79
+    promql_expr_test:
+      - {eval_time: 9m, expr: &FrequentElections 'ALERTS{alertname="StardustFrequentElections",alertstate="firing"}'}
+      - eval_time: 10m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustFrequentElections",alertstate="firing"})
+        exp_samples: [{labels: '{severity="warning"}', value: 1}]
+      - {eval_time: 70m, expr: *FrequentElections}
+
+  - name: StardustSlowCommits
+    interval: 1m
+    input_series:
+      - series: stardust_raft_commit_duration_seconds_bucket{job="stardust",instance="a",outcome="success",le="1.0"}
+        values: 0+20x9 180x39 200+20x39
+      - series: stardust_raft_commit_duration_seconds_bucket{job="stardust",instance="a",outcome="success",le="2.5"}
+        values: 0+20x89
+      - series: stardust_raft_commit_duration_seconds_bucket{job="stardust",instance="a",outcome="success",le="+Inf"}
+        values: 0+20x89
+    promql_expr_test:
+      - {eval_time: 19m, expr: &SlowCommits 'ALERTS{alertname="StardustSlowCommits",alertstate="firing"}'}
+      - eval_time: 20m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustSlowCommits",alertstate="firing"})
+        exp_samples: [{labels: '{instance="a",outcome="success",severity="warning"}', value: 1}]
+      - {eval_time: 70m, expr: *SlowCommits}
+
+  - name: StardustDiskLow
+    interval: 1m
+    input_series:
+      - series: stardust_host_disk_free_bytes{job="stardust",instance="a"}
+        values: 11x9 9x39 11x39
+      - series: stardust_host_disk_bytes{job="stardust",instance="a"}
+        values: 100x89
+    promql_expr_test:
+      - {eval_time: 19m, expr: &DiskLow 'ALERTS{alertname="StardustDiskLow",alertstate="firing"}'}
+      - eval_time: 20m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustDiskLow",alertstate="firing"})
+        exp_samples: [{labels: '{instance="a",severity="warning"}', value: 1}]
+      - {eval_time: 70m, expr: *DiskLow}
+
+  - name: StardustDiskFull
+    interval: 1m
+    input_series:
+      - series: stardust_host_disk_full{job="stardust",instance="a"}
+        values: 0x9 1x39 0x39
+    promql_expr_test:
+      - {eval_time: 10m, expr: &DiskFull 'ALERTS{alertname="StardustDiskFull",alertstate="firing"}'}
+      - eval_time: 11m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustDiskFull",alertstate="firing"})
+        exp_samples: [{labels: '{instance="a",severity="critical"}', value: 1}]
+      - {eval_time: 70m, expr: *DiskFull}
+
+  - name: StardustMemoryLow
+    interval: 1m
+    input_series:
+      - series: stardust_host_memory_reserved_bytes{job="stardust",instance="a"}
+        values: 89x9 91x39 89x39
+      - series: stardust_host_memory_bytes{job="stardust",instance="a"}
+        values: 100x89
+    promql_expr_test:
+      - {eval_time: 24m, expr: &MemoryLow 'ALERTS{alertname="StardustMemoryLow",alertstate="firing"}'}
+      - eval_time: 25m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustMemoryLow",alertstate="firing"})
+        exp_samples: [{labels: '{severity="warning"}', value: 1}]
+      - {eval_time: 70m, expr: *MemoryLow}
+
+  - name: StardustVmFailed
+    interval: 1m
+    input_series:
+      - series: stardust_vms{job="stardust",instance="a",state="failed"}
+        values: 0x9 1x39 0x39
+      - series: stardust_vms{job="stardust",instance="a",state="running"}
+        values: 3x89
+    promql_expr_test:
+      - {eval_time: 14m, expr: &VmFailed 'ALERTS{alertname="StardustVmFailed",alertstate="firing"}'}
+      - eval_time: 15m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustVmFailed",alertstate="firing"})
+        exp_samples: [{labels: '{instance="a",state="failed",severity="warning"}', value: 1}]
+      - {eval_time: 70m, expr: *VmFailed}
+
+  - name: StardustVmsFailRepeatedly
+    interval: 1m
+    input_series:
+      - series: stardust_vm_failures_total{job="stardust",instance="a"}
+        values: 0x4 1x4 5x79
+    promql_expr_test:
+      - {eval_time: 9m, expr: &VmsFailRepeatedly 'ALERTS{alertname="StardustVmsFailRepeatedly",alertstate="firing"}'}
+      - eval_time: 10m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustVmsFailRepeatedly",alertstate="firing"})
+        exp_samples: [{labels: '{instance="a",severity="warning"}', value: 1}]
+      - {eval_time: 70m, expr: *VmsFailRepeatedly}
+
+  - name: StardustVmUnhealthy
+    interval: 1m
+    input_series:
+      - series: stardust_vms_unhealthy{job="stardust",instance="a"}
+        values: 0x9 1x39 0x39
+    promql_expr_test:
+      - {eval_time: 14m, expr: &VmUnhealthy 'ALERTS{alertname="StardustVmUnhealthy",alertstate="firing"}'}
+      - eval_time: 15m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustVmUnhealthy",alertstate="firing"})
+        exp_samples: [{labels: '{instance="a",severity="warning"}', value: 1}]
+      - {eval_time: 70m, expr: *VmUnhealthy}
+
+  - name: StardustSingleCopies
+    interval: 1m
+    input_series:
+      - series: stardust_replication_single_copy_chunks{job="stardust",instance="a"}
+        values: 0x9 7x39 0x39
+      - series: stardust_cluster_hosts{job="stardust",instance="a",state="alive"}
+        values: 2x89
+    promql_expr_test:
+      - {eval_time: 39m, expr: &SingleCopies 'ALERTS{alertname="StardustSingleCopies",alertstate="firing"}'}
+      - eval_time: 40m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustSingleCopies",alertstate="firing"})
+        exp_samples: [{labels: '{severity="warning"}', value: 1}]
+      - {eval_time: 70m, expr: *SingleCopies}
+
+  - name: StardustReplicationStalled
+    interval: 1m
+    input_series:
+      - series: stardust_replication_stalled{job="stardust",instance="a"}
+        values: 0x9 1x4 0 1x33 0x39
+    promql_expr_test:
+      - {eval_time: 24m, expr: &ReplicationStalled 'ALERTS{alertname="StardustReplicationStalled",alertstate="firing"}'}
+      - eval_time: 25m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustReplicationStalled",alertstate="firing"})
+        exp_samples: [{labels: '{instance="a",severity="warning"}', value: 1}]
+      - {eval_time: 70m, expr: *ReplicationStalled}
+
+  - name: StardustDamagedChunks
+    interval: 1m
+    input_series:
+      - series: stardust_store_damaged_chunks_total{job="stardust",instance="a"}
+        values: 0x9 1x79
+    promql_expr_test:
+      - {eval_time: 9m, expr: &DamagedChunks 'ALERTS{alertname="StardustDamagedChunks",alertstate="firing"}'}
+      - eval_time: 10m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustDamagedChunks",alertstate="firing"})
+        exp_samples: [{labels: '{instance="a",severity="warning"}', value: 1}]
+      - {eval_time: 70m, expr: *DamagedChunks}
+
+  - name: StardustMigrationFailed
+    interval: 1m
+    input_series:
+      - series: stardust_migration_duration_seconds_count{job="stardust",instance="a",outcome="failure"}
+        values: 0x9 1x79
+      - series: stardust_migration_duration_seconds_count{job="stardust",instance="a",outcome="success"}
+        values: 0+1x89
+    promql_expr_test:
+      - {eval_time: 9m, expr: &MigrationFailed 'ALERTS{alertname="StardustMigrationFailed",alertstate="firing"}'}
+      - eval_time: 10m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustMigrationFailed",alertstate="firing"})
+        exp_samples: [{labels: '{instance="a",outcome="failure",severity="warning"}', value: 1}]
+      - {eval_time: 70m, expr: *MigrationFailed}
+
+  - name: StardustSnapshotFailed
+    interval: 1m
+    input_series:
+      - series: stardust_snapshot_duration_seconds_count{job="stardust",instance="a",outcome="failure"}
+        values: 0x9 1x79
+      - series: stardust_snapshot_duration_seconds_count{job="stardust",instance="a",outcome="success"}
+        values: 0+1x89
+    promql_expr_test:
+      - {eval_time: 9m, expr: &SnapshotFailed 'ALERTS{alertname="StardustSnapshotFailed",alertstate="firing"}'}
+      - eval_time: 10m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustSnapshotFailed",alertstate="firing"})
+        exp_samples: [{labels: '{instance="a",outcome="failure",severity="warning"}', value: 1}]
+      - {eval_time: 70m, expr: *SnapshotFailed}
+
+  - name: StardustApiErrors
+    interval: 1m
+    input_series:
+      - series: stardust_api_requests_total{job="stardust",instance="a",status="500"}
+        values: 0x9 10+10x39 400x39
+      - series: stardust_api_requests_total{job="stardust",instance="a",status="404"}
+        values: 0+10x89
+    promql_expr_test:
+      - {eval_time: 19m, expr: &ApiErrors 'ALERTS{alertname="StardustApiErrors",alertstate="firing"}'}
+      - eval_time: 20m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustApiErrors",alertstate="firing"})
+        exp_samples: [{labels: '{instance="a",severity="warning"}', value: 1}]
+      - {eval_time: 70m, expr: *ApiErrors}
+
+  - name: StardustCollectorFailing
+    interval: 1m
+    input_series:
+      - series: stardust_collector_success{job="stardust",instance="a",collector="store"}
+        values: 1x9 0x39 1x39
+    promql_expr_test:
+      - {eval_time: 14m, expr: &CollectorFailing 'ALERTS{alertname="StardustCollectorFailing",alertstate="firing"}'}
+      - eval_time: 15m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustCollectorFailing",alertstate="firing"})
+        exp_samples: [{labels: '{instance="a",collector="store",severity="warning"}', value: 1}]
+      - {eval_time: 70m, expr: *CollectorFailing}
+
+  - name: a healthy cluster of one host, and a target of another product that is down
+    interval: 1m
+    input_series:
+      - series: up{instance="a",job="other"}
+        values: 0x60
+      - series: stardust_replication_single_copy_chunks{job="stardust",instance="a"}
+        values: 9x60
+      - series: stardust_cluster_hosts{job="stardust",instance="a",state="alive"}
+        values: 1x60
+      - series: stardust_raft_voters{job="stardust",instance="a"}
+        values: 1x60
+      - series: stardust_cluster_voters_alive{job="stardust",instance="a"}
+        values: 1x60
+    promql_expr_test:
+      - {eval_time: 60m, expr: ALERTS}

@@ -1,0 +1,192 @@
+# Prometheus alert rules for Stardust. The label "job" identifies a cluster. See docs/guides/monitoring.md.
+groups:
+  - name: stardust
+    rules:
+      - alert: StardustNodeUnreachable
+        expr: up{job=~"stardust.*"} == 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}"
+          description: "Run 'stardust doctor' on that host, and check the error on Prometheus's targets page."
+
+      - alert: StardustNodeNotReady
+        expr: stardust_node_state{state!="ready"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is not ready ({{ $labels.state }})"
+          description: "Run 'stardust doctor' on that host."
+
+      - alert: StardustNoQuorum
+        expr: |
+          max by (job) (stardust_node_state{state="ready"}) == 0
+          and max by (job) (stardust_node_state{state=~"no_quorum|starting"}) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "No node of {{ $labels.job }} has a quorum"
+          description: "Start the nodes that are down. If they are permanently lost, run 'stardust cluster recover'."
+
+      - alert: StardustQuorumAtRisk
+        expr: max by (job) (stardust_cluster_voters_alive) == floor(max by (job) (stardust_raft_voters > 2) / 2) + 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job }} loses its quorum if another voter fails"
+          description: "Start or replace the voters that 'stardust node ls' shows as down."
+
+      - alert: StardustHostDead
+        expr: max by (job, host) (stardust_cluster_host_dead) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Host {{ $labels.host }} is dead"
+          description: "Start its node, or remove the host with 'stardust node rm {{ $labels.host }}'."
+
+      - alert: StardustLeaseLost
+        expr: increase(stardust_lease_losses_total[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} was declared dead while its node was running"
+          description: "Check the network, the disk and the CPU load of that host."
+
+      - alert: StardustFrequentElections
+        expr: max by (job) (changes(stardust_raft_term[15m])) > 3
+        labels:
+          severity: warning
+        annotations:
+          summary: "The leader of {{ $labels.job }} changes frequently"
+          description: "Check the network and the disks of the voters."
+
+      - alert: StardustSlowCommits
+        expr: histogram_quantile(0.9, rate(stardust_raft_commit_duration_seconds_bucket{outcome="success"}[5m])) > 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Transactions of {{ $labels.instance }} take more than a second"
+          description: "Slow commits put leases at risk. Check the network and the disks of the voters."
+
+      - alert: StardustDiskLow
+        expr: stardust_host_disk_free_bytes / stardust_host_disk_bytes < 0.1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is more than 90% full"
+          description: "Free space, for example with 'stardust prune'."
+
+      - alert: StardustDiskFull
+        expr: stardust_host_disk_full == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full"
+          description: "The host refuses new data, and its guests may block. Free space, for example with 'stardust prune'."
+
+      - alert: StardustMemoryLow
+        expr: sum by (job) (stardust_host_memory_reserved_bytes) / sum by (job) (stardust_host_memory_bytes) > 0.9
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "VMs reserve more than 90% of the memory of {{ $labels.job }}"
+          description: "A failover may find no capacity. Add a host or remove VMs."
+
+      - alert: StardustVmFailed
+        expr: stardust_vms{state="failed"} > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A VM on {{ $labels.instance }} has failed"
+          description: "Find the VM and the reason with 'stardust ps'."
+
+      - alert: StardustVmsFailRepeatedly
+        expr: increase(stardust_vm_failures_total[15m]) > 3
+        labels:
+          severity: warning
+        annotations:
+          summary: "VMs on {{ $labels.instance }} fail repeatedly"
+          description: "Find the VMs and the reasons with 'stardust events'."
+
+      - alert: StardustVmUnhealthy
+        expr: stardust_vms_unhealthy > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A VM on {{ $labels.instance }} fails its health check"
+          description: "Find the VM with 'stardust ps'."
+
+      - alert: StardustSingleCopies
+        expr: |
+          sum by (job) (stardust_replication_single_copy_chunks) > 0
+          and sum by (job) (max by (job, state) (stardust_cluster_hosts)) > 1
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Some chunks of {{ $labels.job }} have only one live copy"
+          description: "Another host failure would lose data. Check the replication with 'stardust cluster status'."
+
+      - alert: StardustReplicationStalled
+        expr: avg_over_time(stardust_replication_stalled[5m]) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot replicate its chunks"
+          description: "Find the reason with 'stardust cluster status'."
+
+      - alert: StardustDamagedChunks
+        expr: increase(stardust_store_damaged_chunks_total[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} found damaged chunks"
+          description: "Check the disk and the memory of that host."
+
+      - alert: StardustMigrationFailed
+        expr: increase(stardust_migration_duration_seconds_count{outcome="failure"}[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "A migration from {{ $labels.instance }} failed or was cancelled"
+          description: "Find the reason with 'stardust events'."
+
+      - alert: StardustSnapshotFailed
+        expr: increase(stardust_snapshot_duration_seconds_count{outcome="failure"}[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "A snapshot that {{ $labels.instance }} coordinated has failed"
+          description: "Find the reason with 'stardust events', or in the node's log for a scheduled snapshot."
+
+      - alert: StardustApiErrors
+        expr: |
+          sum by (job, instance) (rate(stardust_api_requests_total{status=~"5.."}[5m]))
+          / sum by (job, instance) (rate(stardust_api_requests_total[5m])) > 0.05
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "More than 5% of the API requests to {{ $labels.instance }} fail"
+          description: "Check the node's log."
+
+      - alert: StardustCollectorFailing
+        expr: stardust_collector_success == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot read its {{ $labels.collector }} metrics"
+          description: "Alerts on these metrics cannot fire. Check the node's log and its disk."
