@@ -122,8 +122,9 @@ write_deb() { # directory
   mv "$home/systemd/stardust.env" "$deb/etc/stardust"
   mv "$home/systemd" "$deb/lib/systemd/system"
   install -D -m 644 -t "$doc" "$root/packaging/debian/copyright"
-  mv "$home"/{docs,README.md,CHANGELOG.md} "$doc"
-  ln -s ../../../lib/stardust/package/examples "$doc/examples"
+  mv "$home"/{docs,examples,README.md,CHANGELOG.md} "$doc"
+  install -D -m 644 -t "$home/examples" "$doc"/examples/*.yaml # `stardust demo` reads them.
+  install -D -m 644 "$root/packaging/debian/lintian-overrides" "$deb/usr/share/lintian/overrides/stardust"
   printf 'stardust (%s) unstable; urgency=medium\n\n  * See CHANGELOG.md.\n\n -- %s  %s\n' \
     "$release" "$maintainer" "$(date -uRd "@$time")" | gzip -9n >"$doc/changelog.gz"
 
