@@ -119,7 +119,8 @@ final class GcBench {
     }
 
     private JsonNode json(String command) throws IOException {
-        return new ObjectMapper().readTree(run(command + " -o json"));
+        String output = run(command + " -o json");
+        return new ObjectMapper().readTree(output.substring(output.indexOf('{'))); // Skips progress messages.
     }
 
     private String run(String command) {
