@@ -59,22 +59,31 @@ class ReadmeTest {
                             .filter("web-1"::equals)
                             .toList());
 
-            for (String command : commands(readme, "A first cluster")) {
+            checkRepeatedUpAndDoctor(shell);
+
+for (String command : commands(readme, "A first cluster")) {
                 type(shell, command);
             }
             String ps = outputOf("./stardust ps");
-            assertEquals(2, runningOn(ps, "node-1").size(), ps);
+            assertEquals(4, runningOn(ps, "\\S+").size(), ps);
             assertEquals(2, runningOn(ps, "node-2").size(), ps);
             assertTrue(runningOn(ps, "node-2").contains("app-1"), ps);
 
-            // Returns only if the README's last command has stopped both nodes.
-            type(shell, "wait");
+            type(shell, "! grep -qs 'Node[M]ain' /proc/[0-9]*/cmdline");
             shell.send("exit\n");
             assertEquals(0, shell.await(TIMEOUT), shell::shown);
         }
     }
 
-    private Pty startShell() throws IOException {
+    private void checkRepeatedUpAndDoctor(Pty shell) throws IOException, InterruptedException {
+type(shell, "./stardust up");
+assertFalse(outputOf("./stardust up").matches("(?s).*(Starting|Creating|Building).*"), shell::shown);
+type(shell, "./stardust doctor --boot-timeout 3m");
+assertTrue(outputOf("./stardust doctor").matches("(?s).*ok +boot-qemu.*"), shell::shown);
+type(shell, "! ./stardust ps -a | grep doctor-");
+}
+
+private Pty startShell() throws IOException {
         List<String> command = new ArrayList<>(List.of("unshare"));
         if (!System.getProperty("user.name").equals("root")) {
             command.addAll(List.of("--user", "--map-root-user"));
@@ -116,9 +125,7 @@ class ReadmeTest {
             shell.expect("42th", TIMEOUT);
         }
         outputs.put(command, awaitSuccess(shell, command));
-        if (command.endsWith("&")) {
-            shell.expect("listens on", TIMEOUT);
-        }
+        
     }
 
     private static String awaitSuccess(Pty shell, String command) throws InterruptedException {

@@ -22,7 +22,7 @@ public final class Checks {
      * @param status {@code ok}, {@code warning} or {@code error}
      * @param fix the shell command to run on the host; empty if the status is {@code ok}
      */
-    public record Finding(String check, String status, String message, String fix) {
+    public record Finding(String check, @OneOf({"ok", "warning", "error"}) String status, String message, String fix) {
         public static Finding ok(String check, String message) {
             return new Finding(check, "ok", message, "");
         }
