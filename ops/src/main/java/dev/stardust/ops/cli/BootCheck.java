@@ -14,7 +14,10 @@ import dev.stardust.ops.resource.Checks.Finding;
 
 /** Boots a small Linux on each hypervisor of a host for {@code stardust doctor}, and removes the VM again. */
 final class BootCheck {
-    private static final int REMOVE_TIMEOUT_MS = 60_000;
+    /** On a KVM that failed the node's probe, Linux usually hangs. A working KVM needs only a few seconds. */
+private static final int UNFIT_KVM_TIMEOUT_S = 10;
+
+private static final int REMOVE_TIMEOUT_MS = 60_000;
     private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
     private final ApiClient client;
@@ -81,7 +84,8 @@ final class BootCheck {
                         // A fixed MAC address rules out a cached boot, which would skip the kernel's start.
                         "networks", List.of(Map.of("type", "nat", "mac", "02:53:" + name.substring("doctor-".length()).replaceAll("..(?!$)", "$0:"))))));
             }
-            return awaitExit(name, job.get());
+            boolean unfit = hypervisor.equals("kvm") && !host.hypervisors().kvm().linux();
+return awaitExit(name, job.get(), unfit ? Math.min(timeoutS, UNFIT_KVM_TIMEOUT_S) : timeoutS);
         } catch (CliException e) {
             return e.getMessage();
         } finally {
@@ -94,8 +98,8 @@ final class BootCheck {
         }
     }
 
-    private String awaitExit(String name, JsonNode job) {
-        long deadlineNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(timeoutS);
+    private String awaitExit(String name, JsonNode job, int limitS) {
+        long deadlineNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(limitS);
         while (System.nanoTime() - deadlineNs < 0) {
             JsonNode state = state(job);
             if (state.path("state").asText().equals("failed")) {
@@ -109,7 +113,7 @@ final class BootCheck {
             }
             LockSupport.parkNanos(POLL_NS);
         }
-        return "the guest did not finish within " + timeoutS + " s";
+        return "the guest did not finish within " + limitS + " s";
     }
 
     private JsonNode state(JsonNode job) {

@@ -60,7 +60,7 @@ final class DoctorCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         bootTimeoutS = Units.seconds("--boot-timeout", bootTimeout);
         if (!HostSystem.IS_LINUX || node.hasOptions() || (!data.isGiven() && CliContext.current().variable("STARDUST_NODE") != null)) {
-            checkNode(node, "stardust up  # on that host");
+            checkNode(node, "stardust doctor  # on the node's host, without --node and $STARDUST_NODE");
         } else {
             checkThisMachine(new BackgroundNode(data.path()));
         }

@@ -87,7 +87,7 @@ final class Template {
                     .findFirst()
                     .orElse(one.path(""));
         }
-        return at;
+        return at.isMissingNode() ? one.path(path) : at;
     }
 
     /** Formats lists and maps as Go does. */

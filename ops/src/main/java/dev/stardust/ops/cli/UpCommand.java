@@ -70,9 +70,8 @@ final class UpCommand implements Callable<Integer> {
         }
         node = new BackgroundNode(data.path());
         startup = new NodeStartup(node, UpCommand::print);
-        try {
-            node.configWith(options);
-        } catch (IllegalArgumentException e) {
+        try { node.configWith(options); if (target != null) { node.config(); // A join first starts the node with its saved settings.
+ } } catch (IllegalArgumentException e) {
             throw new CliException(CliException.USAGE, e.getMessage());
         }
         Closeable lock = lock(node);

@@ -15,7 +15,7 @@ import dev.stardust.vm.actor.Hypervisors;
 public final class HostProbes {
     private HostProbes() {}
 
-    /** @param directory an existing directory for the files of the KVM probe */
+    /** Probes the hypervisors, with temporary files in an existing directory. */
     public static Hypervisors hypervisors(Settings settings, Path directory) {
         List<String> options = new ArrayList<>(WorkerSettings.DEFAULT_JAVA_OPTIONS);
         options.addAll(Installation.readingArchive(Installation.Jvm.WORKER));

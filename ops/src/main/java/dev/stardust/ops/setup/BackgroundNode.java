@@ -104,7 +104,7 @@ public final class BackgroundNode {
         return configWith(Map.of());
     }
 
-    /** @throws IllegalArgumentException if a setting is invalid */
+    /** Returns {@link #config} with these changes. Throws {@link IllegalArgumentException} for an invalid setting. */
     public NodeConfig configWith(Map<String, String> changes) throws IOException {
         Optional<RunningNode> running = RunningNode.find(data);
         Map<String, String> options =
@@ -164,7 +164,7 @@ public final class BackgroundNode {
         List<String> busy = config.unavailablePorts();
         if (!busy.isEmpty()) {
             throw new IOException("cannot start the node: port " + String.join(", ", busy)
-                    + " is in use or reserved. Stop the program that 'ss -lntup' shows there, or add --port-base "
+                    + " is in use or reserved. Stop the program that 'ss -lntup' shows there. If the cluster has no other hosts, you can instead add --port-base "
                     + FreePorts.findBase(1));
         }
     }

@@ -45,7 +45,7 @@ public final class HostChecks {
         this.programs = programs;
     }
 
-    /** @param found the hypervisors that the node uses; empty until it is a member */
+    /** Checks the host from its node, which has {@code found} its hypervisors only once it is a member. */
     public static Checks.HostReport inNode(Settings settings, Optional<Hypervisors> found) throws IOException {
         List<Finding> findings = new ArrayList<>();
         if (HostSystem.IS_LINUX) {
@@ -55,7 +55,7 @@ public final class HostChecks {
         return new Checks.HostReport(ProductVersion.text(), System.currentTimeMillis(), findings);
     }
 
-    /** @param stopped whether the node is stopped, so that its ports must be free */
+    /** Checks the host from a command. If the node is {@code stopped}, its ports must be free. */
     public static List<Finding> outsideNode(NodeConfig config, boolean stopped) throws IOException {
         HostChecks checks = new HostChecks(config.settings(), HostChecks::output);
         List<Finding> findings = checks.all(probe(config.settings()));
@@ -126,7 +126,7 @@ public final class HostChecks {
         List<String> busy = config.unavailablePorts();
         return busy.isEmpty()
                 ? Finding.ok("ports", "the four ports from " + config.address() + " are free")
-                : Finding.error("ports", "in use or reserved: " + String.join(", ", busy) + "; 'ss -lntup' shows the program", stardust("up") + " --port-base " + FreePorts.findBase(1));
+                : Finding.error("ports", "in use or reserved: " + String.join(", ", busy) + ". If the cluster has other hosts, keep the ports and stop the program that 'ss -lntup' shows", stardust("up") + " --port-base " + FreePorts.findBase(1));
     }
 
     /** @param bridged whether guest traffic passes the firewall's rules for a bridge */
