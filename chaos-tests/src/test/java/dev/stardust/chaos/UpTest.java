@@ -1,23 +1,25 @@
 package dev.stardust.chaos;
 
-import org.junit.jupiter.api.AfterEach;
-import java.util.ArrayList;
-import org.junit.jupiter.api.BeforeEach;
-import java.io.BufferedReader;
-import java.util.stream.Collectors;
-import java.nio.file.Files;
-import java.io.IOException;
-import java.util.List;
-import java.nio.file.Path;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.stardust.chunk.file.ProcessUser;
 import dev.stardust.ops.setup.ShellText;
+import java.io.BufferedReader;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertFalse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
 /**
  * Runs {@code up}, {@code down} and {@code doctor} in a shell with its own network and processes. {@code ReadmeTest}
  * covers their main path.
@@ -25,7 +27,8 @@ import org.junit.jupiter.api.Tag;
 @Tag("soak")
 class UpTest {
     private static final String EXIT = "exit code ";
-    private static final String DEPLOY = "echo '{name: d, vms: [{name: v, memory: 16MiB, args: rate_mibs=0 disk_read=0 tick_us=1000000}]}' > d.yaml && stardust deploy d.yaml";
+    private static final String DEPLOY =
+            "echo '{name: d, vms: [{name: v, memory: 16MiB, args: rate_mibs=0 disk_read=0 tick_us=1000000}]}' > d.yaml && stardust deploy d.yaml";
     private static final String PID = "stardust node inspect --format '{{.pid}}'";
 
     @TempDir
@@ -36,13 +39,20 @@ class UpTest {
     @BeforeEach
     void startShell() throws IOException {
         Path program = Files.createDirectory(directory.resolve("bin")).resolve("stardust");
-        Files.writeString(program, "#!/bin/sh\nexec " + Cli.command(List.of()).stream().map(ShellText::quote).collect(Collectors.joining(" ")) + " \"$@\"\n");
+        Files.writeString(
+                program,
+                "#!/bin/sh\nexec "
+                        + Cli.command(List.of()).stream().map(ShellText::quote).collect(Collectors.joining(" "))
+                        + " \"$@\"\n");
         List<String> command = new ArrayList<>(List.of("timeout", "--foreground", "--signal=KILL", "15m", "unshare"));
         if (!ProcessUser.isRoot()) {
             command.addAll(List.of("--user", "--map-root-user"));
         }
         command.addAll(List.of("--net", "--pid", "--kill-child", "--mount-proc", "bash"));
-        shell = new ProcessBuilder(command).directory(directory.toFile()).redirectErrorStream(true).start();
+        shell = new ProcessBuilder(command)
+                .directory(directory.toFile())
+                .redirectErrorStream(true)
+                .start();
         run(0, "chmod +x bin/stardust; export PATH=$PWD/bin:$PATH:/usr/sbin STARDUST_DATA=$PWD/a no_proxy='*'");
         run(0, "ip link set lo up && mount -t tmpfs shm /dev/shm && mount -t tmpfs run /run");
     }
@@ -56,8 +66,11 @@ class UpTest {
     @Test
     void interruptedAndConcurrentUpStartOneNodeThatSurvivesACrash() throws IOException {
         run(0, "stardust down && test ! -e a", "No node is running");
-        run(0, "stardust up --no-image --name first --port-base 7800 & until test -e a/node.log; do sleep .1; done; kill -9 $!");
-        String both = run(0, "stardust up --no-image & stardust up --no-image && wait $!", "first is up at 127.0.0.1:7800");
+        run(
+                0,
+                "stardust up --no-image --name first --port-base 7800 & until test -e a/node.log; do sleep .1; done; kill -9 $!");
+        String both =
+                run(0, "stardust up --no-image & stardust up --no-image && wait $!", "first is up at 127.0.0.1:7800");
         assertEquals(1, both.lines().filter("Creating a cluster"::equals).count(), both);
         run(0, DEPLOY);
         String pid = run(0, PID);
@@ -76,7 +89,9 @@ class UpTest {
 
     @Test
     void foregroundNodeKeepsItsFlagsAndBadOptionsLeaveItRunning() throws IOException {
-        run(0, "stardust node start --data a --name manual --port-base 7900 > log 2>&1 & until test -e a/lock; do sleep .1; done");
+        run(
+                0,
+                "stardust node start --data a --name manual --port-base 7900 > log 2>&1 & until test -e a/lock; do sleep .1; done");
         run(0, "stardust up --no-image", "manual is up at 127.0.0.1:7900");
         run(2, "stardust up --name 'Not Valid'", "--name must be");
         run(2, "stardust up --join 127.0.0.1", "needs one token");
@@ -91,7 +106,9 @@ class UpTest {
 
     @Test
     void secondMachineJoinsAHostThatStartedOnLoopback() throws IOException {
-        run(0, """
+        run(
+                0,
+                """
                 ip netns add b && ip link add lan type veth peer name lan netns b &&
                 ip address add 10.77.0.1/24 dev lan && ip link set lan up && ip route add default dev lan &&
                 ip -n b address add 10.77.0.2/24 dev lan && ip -n b link set lan up && ip -n b link set lo up &&
@@ -105,7 +122,9 @@ class UpTest {
         run(0, "on_b stardust migrate v --to b && stardust cluster status", "with TLS");
         run(4, "stardust up --bind 127.0.0.1", "cannot move the node");
 
-        run(0, "on_b nft 'add table inet f; add chain inet f i { type filter hook input priority 0; }; add rule inet f i udp dport 7703 drop'");
+        run(
+                0,
+                "on_b nft 'add table inet f; add chain inet f i { type filter hook input priority 0; }; add rule inet f i udp dport 7703 drop'");
         String doctor = "stardust doctor --no-boot --format '{{.host}} {{.check}} {{.status}} {{.fix}}'";
         String fix = "nft insert rule inet f i udp dport 7703 accept";
         run(0, doctor, "a firewall ok", "b certificates ok", "b firewall warning " + fix);
@@ -114,7 +133,8 @@ class UpTest {
 
     /** Runs a command, requires its exit code and phrases in its output, and returns the output. */
     private String run(int code, String command, String... phrases) throws IOException {
-        shell.getOutputStream().write(("{ " + command + "; } < /dev/null; echo " + EXIT + "$?\n").getBytes(StandardCharsets.UTF_8));
+        shell.getOutputStream()
+                .write(("{ " + command + "; } < /dev/null; echo " + EXIT + "$?\n").getBytes(StandardCharsets.UTF_8));
         shell.getOutputStream().flush();
         BufferedReader reader = shell.inputReader(StandardCharsets.UTF_8);
         StringBuilder output = new StringBuilder();

@@ -61,7 +61,7 @@ class ReadmeTest {
 
             checkRepeatedUpAndDoctor(shell);
 
-for (String command : commands(readme, "A first cluster")) {
+            for (String command : commands(readme, "A first cluster")) {
                 type(shell, command);
             }
             String ps = outputOf("./stardust ps");
@@ -76,14 +76,14 @@ for (String command : commands(readme, "A first cluster")) {
     }
 
     private void checkRepeatedUpAndDoctor(Pty shell) throws IOException, InterruptedException {
-type(shell, "./stardust up");
-assertFalse(outputOf("./stardust up").matches("(?s).*(Starting|Creating|Building).*"), shell::shown);
-type(shell, "./stardust doctor --boot-timeout 3m");
-assertTrue(outputOf("./stardust doctor").matches("(?s).*ok +boot-qemu.*"), shell::shown);
-type(shell, "! ./stardust ps -a | grep doctor-");
-}
+        type(shell, "./stardust up");
+        assertFalse(outputOf("./stardust up").matches("(?s).*(Starting|Creating|Building).*"), shell::shown);
+        type(shell, "./stardust doctor --boot-timeout 3m");
+        assertTrue(outputOf("./stardust doctor").matches("(?s).*ok +boot-qemu.*"), shell::shown);
+        type(shell, "! ./stardust ps -a | grep doctor-");
+    }
 
-private Pty startShell() throws IOException {
+    private Pty startShell() throws IOException {
         List<String> command = new ArrayList<>(List.of("unshare"));
         if (!System.getProperty("user.name").equals("root")) {
             command.addAll(List.of("--user", "--map-root-user"));
@@ -125,7 +125,6 @@ private Pty startShell() throws IOException {
             shell.expect("42th", TIMEOUT);
         }
         outputs.put(command, awaitSuccess(shell, command));
-        
     }
 
     private static String awaitSuccess(Pty shell, String command) throws InterruptedException {

@@ -1,11 +1,11 @@
 package dev.stardust.chunk.oci;
 
-import java.util.Objects;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 
 /** A node's image registry settings: the default registry, the mirrors, and the hosts that use plain HTTP. */

@@ -1,23 +1,23 @@
 package dev.stardust.ops.cli;
 
-import java.util.ArrayList;
-import java.util.concurrent.atomic.AtomicReference;
 import com.fasterxml.jackson.databind.JsonNode;
-import java.util.List;
-import java.util.concurrent.locks.LockSupport;
-import java.util.Map;
-import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.local.Polling;
-import java.util.concurrent.TimeUnit;
-import java.util.UUID;
 import dev.stardust.ops.resource.Checks.Finding;
+import dev.stardust.ops.resource.Nodes;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.LockSupport;
 
 /** Boots a small Linux on each hypervisor of a host for {@code stardust doctor}, and removes the VM again. */
 final class BootCheck {
     /** On a KVM that failed the node's probe, Linux usually hangs. A working KVM needs only a few seconds. */
-private static final int UNFIT_KVM_TIMEOUT_S = 10;
+    private static final int UNFIT_KVM_TIMEOUT_S = 10;
 
-private static final int REMOVE_TIMEOUT_MS = 60_000;
+    private static final int REMOVE_TIMEOUT_MS = 60_000;
     private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(200);
 
     private final ApiClient client;
@@ -58,14 +58,24 @@ private static final int REMOVE_TIMEOUT_MS = 60_000;
         }
         if (hypervisor.equals("qemu")) {
             boolean emulated = host.hypervisors().qemu().accelerator().equals("tcg");
-            return Finding.error(check, "Linux does not boot on QEMU: " + failure,
-                    emulated ? "stardust run --name boot-test --hypervisor qemu --host " + host.name() + " busybox true; stardust logs boot-test" : up + " --accel tcg");
+            return Finding.error(
+                    check,
+                    "Linux does not boot on QEMU: " + failure,
+                    emulated
+                            ? "stardust run --name boot-test --hypervisor qemu --host " + host.name()
+                                    + " busybox true; stardust logs boot-test"
+                            : up + " --accel tcg");
         }
         String message = "Linux does not boot on Stardust's VMM: " + failure + ". ";
         String fix = up + " --hypervisor qemu";
         return host.hypervisors().linux().equals("qemu")
-                ? Finding.warning(check, message + "Linux guests already fall back to QEMU; the fix makes all guests use it", fix)
-                : Finding.error(check, message + "Fall back to QEMU for one VM with 'stardust run --hypervisor qemu', or to its emulation for all VMs with the fix", fix);
+                ? Finding.warning(
+                        check, message + "Linux guests already fall back to QEMU; the fix makes all guests use it", fix)
+                : Finding.error(
+                        check,
+                        message
+                                + "Fall back to QEMU for one VM with 'stardust run --hypervisor qemu', or to its emulation for all VMs with the fix",
+                        fix);
     }
 
     private String boot(String hypervisor) {
@@ -79,13 +89,32 @@ private static final int REMOVE_TIMEOUT_MS = 60_000;
         }
         try {
             synchronized (this) {
-                job.set(client.post("/vms", Map.of("name", name, "image", UpCommand.IMAGE, "host", host.name(), "hypervisor", hypervisor,
-                        "command", List.of("true"),
-                        // A fixed MAC address rules out a cached boot, which would skip the kernel's start.
-                        "networks", List.of(Map.of("type", "nat", "mac", "02:53:" + name.substring("doctor-".length()).replaceAll("..(?!$)", "$0:"))))));
+                job.set(client.post(
+                        "/vms",
+                        Map.of(
+                                "name",
+                                name,
+                                "image",
+                                UpCommand.IMAGE,
+                                "host",
+                                host.name(),
+                                "hypervisor",
+                                hypervisor,
+                                "command",
+                                List.of("true"),
+                                // A fixed MAC address rules out a cached boot, which would skip the kernel's start.
+                                "networks",
+                                List.of(Map.of(
+                                        "type",
+                                        "nat",
+                                        "mac",
+                                        "02:53:"
+                                                + name.substring("doctor-".length())
+                                                        .replaceAll("..(?!$)", "$0:"))))));
             }
-            boolean unfit = hypervisor.equals("kvm") && !host.hypervisors().kvm().linux();
-return awaitExit(name, job.get(), unfit ? Math.min(timeoutS, UNFIT_KVM_TIMEOUT_S) : timeoutS);
+            boolean unfit =
+                    hypervisor.equals("kvm") && !host.hypervisors().kvm().linux();
+            return awaitExit(name, job.get(), unfit ? Math.min(timeoutS, UNFIT_KVM_TIMEOUT_S) : timeoutS);
         } catch (CliException e) {
             return e.getMessage();
         } finally {
@@ -108,7 +137,10 @@ return awaitExit(name, job.get(), unfit ? Math.min(timeoutS, UNFIT_KVM_TIMEOUT_S
             if (!state.path("state").asText().equals("running")) {
                 JsonNode vm = client.get("/vms/" + name);
                 if (StoppedStates.has(vm.path("state").asText())) {
-                    return vm.path("exitCode").asInt(-1) == 0 ? "" : "the VM is " + vm.path("state").asText() + " (" + vm.path("reason").asText() + ")";
+                    return vm.path("exitCode").asInt(-1) == 0
+                            ? ""
+                            : "the VM is " + vm.path("state").asText() + " ("
+                                    + vm.path("reason").asText() + ")";
                 }
             }
             LockSupport.parkNanos(POLL_NS);
@@ -124,9 +156,12 @@ return awaitExit(name, job.get(), unfit ? Math.min(timeoutS, UNFIT_KVM_TIMEOUT_S
     private synchronized void remove(String name, AtomicReference<JsonNode> job) {
         JsonNode started = job.getAndSet(null);
         try {
-            Polling.await("VM " + name + " is removed", REMOVE_TIMEOUT_MS, () -> started == null || tryRemove(name, started));
+            Polling.await(
+                    "VM " + name + " is removed", REMOVE_TIMEOUT_MS, () -> started == null || tryRemove(name, started));
         } catch (IllegalStateException e) {
-            CliContext.current().err().println("stardust: " + e.getMessage() + ". Run 'stardust rm --force " + name + "'");
+            CliContext.current()
+                    .err()
+                    .println("stardust: " + e.getMessage() + ". Run 'stardust rm --force " + name + "'");
         }
     }
 

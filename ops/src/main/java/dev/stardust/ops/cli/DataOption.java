@@ -13,9 +13,11 @@ final class DataOption {
                     + " ~/.local/share/stardust for other users).")
     private Path data;
 
-    boolean isGiven() { return data != null; }
+    boolean isGiven() {
+        return data != null;
+    }
 
-Path path() {
+    Path path() {
         return data != null ? data : DataFolder.defaultPath();
     }
 

@@ -1,26 +1,27 @@
 package dev.stardust.ops.cli;
 
-import java.util.ArrayList;
-import dev.stardust.ops.setup.BackgroundNode;
-import java.util.concurrent.Callable;
-import dev.stardust.ops.resource.Checks;
-import picocli.CommandLine.Model.CommandSpec;
-import dev.stardust.vm.layout.DataLayout;
-import java.nio.file.Files;
-import dev.stardust.ops.setup.HostChecks;
-import dev.stardust.hypervisor.libc.HostSystem;
-import java.io.IOException;
-import java.util.List;
-import picocli.CommandLine.Mixin;
-import dev.stardust.ops.setup.NodeConfig;
-import dev.stardust.ops.resource.Nodes;
-import picocli.CommandLine.Option;
-import java.io.PrintWriter;
 import dev.stardust.chunk.file.ProcessUser;
-import dev.stardust.ops.setup.ShellText;
-import picocli.CommandLine.Spec;
+import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Checks.Finding;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.setup.BackgroundNode;
+import dev.stardust.ops.setup.HostChecks;
+import dev.stardust.ops.setup.NodeConfig;
+import dev.stardust.ops.setup.ShellText;
+import dev.stardust.vm.layout.DataLayout;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
 @Command(
         name = "doctor",
         mixinStandardHelpOptions = true,
@@ -38,7 +39,11 @@ final class DoctorCommand implements Callable<Integer> {
     @Option(names = "--no-boot", description = "Skip the Linux boots.")
     private boolean noBoot;
 
-    @Option(names = "--boot-timeout", paramLabel = "TIME", defaultValue = "2m", description = "Wait this long for each boot, such as 30s or 5m (default: 2m).")
+    @Option(
+            names = "--boot-timeout",
+            paramLabel = "TIME",
+            defaultValue = "2m",
+            description = "Wait this long for each boot, such as 30s or 5m (default: 2m).")
     private String bootTimeout;
 
     @Mixin
@@ -59,7 +64,9 @@ final class DoctorCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         bootTimeoutS = Units.seconds("--boot-timeout", bootTimeout);
-        if (!HostSystem.IS_LINUX || node.hasOptions() || (!data.isGiven() && CliContext.current().variable("STARDUST_NODE") != null)) {
+        if (!HostSystem.IS_LINUX
+                || node.hasOptions()
+                || (!data.isGiven() && CliContext.current().variable("STARDUST_NODE") != null)) {
             checkNode(node, "stardust doctor  # on the node's host, without --node and $STARDUST_NODE");
         } else {
             checkThisMachine(new BackgroundNode(data.path()));
@@ -73,17 +80,34 @@ final class DoctorCommand implements Callable<Integer> {
         try {
             config = local.config();
         } catch (IllegalArgumentException | IOException e) {
-            add(THIS_MACHINE, Finding.error("settings", e.getMessage(), "${EDITOR:-vi} " + ShellText.quote(DataLayout.settings(local.data()))));
+            add(
+                    THIS_MACHINE,
+                    Finding.error(
+                            "settings",
+                            e.getMessage(),
+                            "${EDITOR:-vi} " + ShellText.quote(DataLayout.settings(local.data()))));
             return;
         }
         String sudo = local.isService() ? "sudo " : "";
         boolean stopped = !local.isRunning();
         if (stopped) {
-            add(THIS_MACHINE, Finding.warning("node", "no node is running, so the cluster and the Linux boots are not checked", sudo + data.command("up")));
+            add(
+                    THIS_MACHINE,
+                    Finding.warning(
+                            "node",
+                            "no node is running, so the cluster and the Linux boots are not checked",
+                            sudo + data.command("up")));
         } else if (local.isService() && !Files.isReadable(config.tokenFile())) {
-            add(THIS_MACHINE, Finding.error("permissions", "this user cannot read " + config.tokenFile(), "sudo usermod -aG stardust \"$USER\" && newgrp stardust"));
+            add(
+                    THIS_MACHINE,
+                    Finding.error(
+                            "permissions",
+                            "this user cannot read " + config.tokenFile(),
+                            "sudo usermod -aG stardust \"$USER\" && newgrp stardust"));
             return;
-        } else if (checkNode(new NodeOptions(config.address(), config.tokenFile()), sudo + data.command("down") + " && " + sudo + data.command("up"))) {
+        } else if (checkNode(
+                new NodeOptions(config.address(), config.tokenFile()),
+                sudo + data.command("down") + " && " + sudo + data.command("up"))) {
             return;
         }
         HostChecks.outsideNode(config, stopped).forEach(finding -> add(THIS_MACHINE, finding));
@@ -111,7 +135,10 @@ final class DoctorCommand implements Callable<Integer> {
         try {
             checkCluster(options, client, self);
         } catch (CliException e) {
-            add("", Finding.error("quorum", e.getMessage(), ClusterChecks.noMajority().fix()));
+            add(
+                    "",
+                    Finding.error(
+                            "quorum", e.getMessage(), ClusterChecks.noMajority().fix()));
         }
         return true;
     }
@@ -120,13 +147,16 @@ final class DoctorCommand implements Callable<Integer> {
         Nodes.Cluster cluster = client.ask(Nodes.CLUSTER, null);
         if (!noBoot && self.hypervisors() != null && !cluster.leader().equals(Nodes.NO_LEADER)) {
             CliContext.current().err().println("Booting Linux on each hypervisor of " + self.name());
-            new BootCheck(client, self, bootTimeoutS, data.command("up")).run().forEach(finding -> add(self.name(), finding));
+            new BootCheck(client, self, bootTimeoutS, data.command("up"))
+                    .run()
+                    .forEach(finding -> add(self.name(), finding));
         }
         for (Nodes.Host host : client.ask(Nodes.HOSTS, null)) {
             if (!host.state().equals("alive")) {
                 add(host.name(), ClusterChecks.absent(host));
             } else if (!host.id().equals(self.id())) {
-                ClusterChecks.ofHost(() -> options.at(host.address()).client().ask(Checks.HOST, null)).forEach(finding -> add(host.name(), finding));
+                ClusterChecks.ofHost(() -> options.at(host.address()).client().ask(Checks.HOST, null))
+                        .forEach(finding -> add(host.name(), finding));
             }
         }
         ClusterChecks.ofCluster(cluster).forEach(finding -> add("", finding));
@@ -144,7 +174,11 @@ final class DoctorCommand implements Callable<Integer> {
 
     private void show(PrintWriter out) {
         if (output.quiet()) {
-            rows.stream().filter(row -> !row.status().equals("ok")).map(Row::check).distinct().forEach(check -> out.println(Printable.of(check)));
+            rows.stream()
+                    .filter(row -> !row.status().equals("ok"))
+                    .map(Row::check)
+                    .distinct()
+                    .forEach(check -> out.println(Printable.of(check)));
             return;
         }
         String host = null;

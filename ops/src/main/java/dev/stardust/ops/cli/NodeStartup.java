@@ -32,10 +32,14 @@ final class NodeStartup {
     /** Starts or restarts the node if necessary. Its state is {@code starting} only if it waits for other nodes. */
     Nodes.Self ensure(Map<String, String> options) throws IOException {
         NodeConfig wanted = node.configWith(options);
-NodeConfig current;
-try { current = node.config(); } catch (IllegalArgumentException e) {
-// The options replace an invalid saved setting.
-node.stop(); current = wanted; }
+        NodeConfig current;
+        try {
+            current = node.config();
+        } catch (IllegalArgumentException e) {
+            // The options replace an invalid saved setting.
+            node.stop();
+            current = wanted;
+        }
         if (!wanted.address().equals(current.address())) {
             BackgroundNode.requireAddress(wanted);
             // A node whose former address is gone cannot be asked.

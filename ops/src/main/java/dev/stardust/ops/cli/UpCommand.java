@@ -1,6 +1,5 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.ops.setup.ShellText;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Images;
@@ -8,6 +7,7 @@ import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.setup.BackgroundNode;
 import dev.stardust.ops.setup.HostAddresses;
 import dev.stardust.ops.setup.NodeConfig;
+import dev.stardust.ops.setup.ShellText;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.Map;
@@ -70,8 +70,12 @@ final class UpCommand implements Callable<Integer> {
         }
         node = new BackgroundNode(data.path());
         startup = new NodeStartup(node, UpCommand::print);
-        try { node.configWith(options); if (target != null) { node.config(); // A join first starts the node with its saved settings.
- } } catch (IllegalArgumentException e) {
+        try {
+            node.configWith(options);
+            if (target != null) {
+                node.config(); // A join first starts the node with its saved settings.
+            }
+        } catch (IllegalArgumentException e) {
             throw new CliException(CliException.USAGE, e.getMessage());
         }
         Closeable lock = lock(node);

@@ -1,16 +1,17 @@
 package dev.stardust.ops.member;
 
-import java.util.ArrayList;
-import dev.stardust.vm.spec.Hypervisor;
-import java.io.IOException;
-import dev.stardust.ops.launch.Installation;
 import dev.stardust.hypervisor.machine.KvmProof;
 import dev.stardust.hypervisor.machine.KvmSupport;
-import java.util.List;
-import dev.stardust.vm.network.NetworkSettings;
-import java.nio.file.Path;
-import dev.stardust.vm.worker.WorkerSettings;
+import dev.stardust.ops.launch.Installation;
 import dev.stardust.vm.actor.Hypervisors;
+import dev.stardust.vm.network.NetworkSettings;
+import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.worker.WorkerSettings;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
 /** Determines the hypervisors and the guest network that a node with given settings uses on this host. */
 public final class HostProbes {
     private HostProbes() {}
@@ -19,14 +20,18 @@ public final class HostProbes {
     public static Hypervisors hypervisors(Settings settings, Path directory) {
         List<String> options = new ArrayList<>(WorkerSettings.DEFAULT_JAVA_OPTIONS);
         options.addAll(Installation.readingArchive(Installation.Jvm.WORKER));
-        return Hypervisors.find(settings.hypervisor(),
-                () -> settings.hypervisor() == Hypervisor.KVM ? KvmSupport.find(directory) : KvmProof.run(directory, options, System.getProperty("java.class.path")),
+        return Hypervisors.find(
+                settings.hypervisor(),
+                () -> settings.hypervisor() == Hypervisor.KVM
+                        ? KvmSupport.find(directory)
+                        : KvmProof.run(directory, options, System.getProperty("java.class.path")),
                 settings.accelerator());
     }
 
     /** Each node on a host needs its own bridge. Only the node on the default ports uses the default name. */
     public static String bridge(int portBase) {
-        return NetworkSettings.DEFAULT_BRIDGE + (portBase == Settings.DEFAULT_PORT_BASE ? "" : Integer.toString(portBase));
+        return NetworkSettings.DEFAULT_BRIDGE
+                + (portBase == Settings.DEFAULT_PORT_BASE ? "" : Integer.toString(portBase));
     }
 
     /** Whether guests on KVM reach the network through the bridge, and not through passt. */

@@ -1,7 +1,5 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.ops.resource.Checks;
-import dev.stardust.ops.setup.HostChecks;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -14,12 +12,14 @@ import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.metrics.NodeMetrics;
+import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Made;
 import dev.stardust.ops.resource.Nodes.Self;
 import dev.stardust.ops.routes.MemberRoutes;
+import dev.stardust.ops.setup.HostChecks;
 import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
@@ -57,8 +57,11 @@ final class NodeService implements AutoCloseable {
         TlsSwitch tlsSwitch = new TlsSwitch(session, keys, installer, recoveries);
         Named self = new Named(settings.name());
         routes.on(Nodes.SELF, call -> CompletableFuture.completedFuture(self()))
-                .on(Checks.HOST, call -> runInBackground(() -> HostChecks.inNode(settings, session.currentMember().map(Member::hypervisors))))
-.on(Nodes.INIT, call -> init(call.is("secure")))
+                .on(
+                        Checks.HOST,
+                        call -> runInBackground(() -> HostChecks.inNode(
+                                settings, session.currentMember().map(Member::hypervisors))))
+                .on(Nodes.INIT, call -> init(call.is("secure")))
                 .on(Nodes.JOIN, call -> join(call.body()))
                 .on(
                         Clusters.METRICS_TOKEN,

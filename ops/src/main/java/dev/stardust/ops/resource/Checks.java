@@ -1,9 +1,12 @@
 package dev.stardust.ops.resource;
 
 import java.util.List;
+
 /** The API operation with which {@code stardust doctor} checks a host. */
 public final class Checks {
-    public static final Operation<Void, HostReport> HOST = Operation.get("/node/checks", HostReport.class,
+    public static final Operation<Void, HostReport> HOST = Operation.get(
+            "/node/checks",
+            HostReport.class,
             "Check the host of the node that receives the request, and return a fix for each problem.");
 
     private Checks() {}

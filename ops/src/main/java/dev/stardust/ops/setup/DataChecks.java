@@ -1,19 +1,19 @@
 package dev.stardust.ops.setup;
 
-import java.util.ArrayList;
 import dev.stardust.cluster.security.Authority;
-import java.security.cert.CertificateException;
-import java.nio.file.Files;
-import java.io.IOException;
-import java.time.Instant;
-import java.util.List;
-import dev.stardust.hypervisor.libc.OwnerOnly;
-import java.nio.file.Path;
-import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.cluster.security.Trust;
-import java.security.cert.X509Certificate;
+import dev.stardust.hypervisor.libc.OwnerOnly;
+import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Checks.Finding;
-import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.cert.CertificateException;
+import java.security.cert.X509Certificate;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+
 /** Checks a node's data directory, which need not exist yet: permissions, free space and certificates. */
 final class DataChecks {
     private static final long FULL_MIB = 256;
@@ -50,7 +50,10 @@ final class DataChecks {
         Path existing = existingAncestor();
         if (!Files.isDirectory(existing) || (!Files.isWritable(existing) && !SystemService.manages(data))) {
             // Changing the owner could take the directory from another user's node.
-            findings.add(Finding.error("permissions", "user " + user + " cannot write to the data directory " + data, "export STARDUST_DATA=\"$HOME/stardust-data\" && stardust up"));
+            findings.add(Finding.error(
+                    "permissions",
+                    "user " + user + " cannot write to the data directory " + data,
+                    "export STARDUST_DATA=\"$HOME/stardust-data\" && stardust up"));
         }
         if (Files.exists(token) && TokenFile.isExposed(token)) {
             findings.add(exposed(token));
@@ -59,7 +62,10 @@ final class DataChecks {
             findings.add(exposed(key));
         }
         if (!Files.isWritable(sharedMemory)) {
-            findings.add(Finding.error("permissions", sharedMemory + " is missing or not writable", "sudo mount --mkdir -t tmpfs -o mode=1777 tmpfs " + sharedMemory));
+            findings.add(Finding.error(
+                    "permissions",
+                    sharedMemory + " is missing or not writable",
+                    "sudo mount --mkdir -t tmpfs -o mode=1777 tmpfs " + sharedMemory));
         }
         if (findings.isEmpty()) {
             findings.add(Finding.ok("permissions", "the node can write its data, and its secrets are private"));
@@ -68,7 +74,10 @@ final class DataChecks {
     }
 
     private static Finding exposed(Path secret) {
-        return Finding.error("permissions", "other users can read the secret " + secret, "sudo chmod 600 " + ShellText.quote(secret));
+        return Finding.error(
+                "permissions",
+                "other users can read the secret " + secret,
+                "sudo chmod 600 " + ShellText.quote(secret));
     }
 
     Finding disk(long freeMib) {
@@ -86,30 +95,43 @@ final class DataChecks {
             return Finding.ok("certificates", "none; the node does not use TLS");
         }
         if (!Files.isReadable(key)) {
-            return Finding.warning("certificates", "not checked: this user cannot read " + key, "sudo stardust doctor --data " + ShellText.quote(data));
+            return Finding.warning(
+                    "certificates",
+                    "not checked: this user cannot read " + key,
+                    "sudo stardust doctor --data " + ShellText.quote(data));
         }
         X509Certificate authority;
         try {
             authority = Authority.parse(Files.readString(key)).certificate();
         } catch (IOException e) {
-            return Finding.error("certificates", key + " is damaged; every other host of the cluster has a copy", "sudo scp -p OTHER-HOST:" + ShellText.quote(key) + " " + ShellText.quote(key));
+            return Finding.error(
+                    "certificates",
+                    key + " is damaged; every other host of the cluster has a copy",
+                    "sudo scp -p OTHER-HOST:" + ShellText.quote(key) + " " + ShellText.quote(key));
         }
         Instant from = authority.getNotBefore().toInstant();
         Instant until = authority.getNotAfter().toInstant();
         if (now.isBefore(from) || now.isAfter(until)) {
-            return Finding.error("certificates", "the cluster's CA is valid from " + from + " to " + until + ", but the clock shows " + now, "sudo timedatectl set-ntp true");
+            return Finding.error(
+                    "certificates",
+                    "the cluster's CA is valid from " + from + " to " + until + ", but the clock shows " + now,
+                    "sudo timedatectl set-ntp true");
         }
         Path copy = token.resolveSibling(TokenFile.AUTHORITY);
         return contains(copy, authority)
                 ? Finding.ok("certificates", "the cluster's CA is valid until " + until)
-                : Finding.error("certificates", copy + " is not the cluster's CA certificate, so clients cannot use TLS",
-                        "sudo sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/p' " + ShellText.quote(key) + " | sudo tee " + ShellText.quote(copy));
+                : Finding.error(
+                        "certificates",
+                        copy + " is not the cluster's CA certificate, so clients cannot use TLS",
+                        "sudo sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/p' " + ShellText.quote(key) + " | sudo tee "
+                                + ShellText.quote(copy));
     }
 
     /** Compares keys, because a node reissues the CA certificate of an older version. */
     private static boolean contains(Path file, X509Certificate authority) {
         try {
-            return Trust.certificates(file).stream().anyMatch(found -> found.getPublicKey().equals(authority.getPublicKey()));
+            return Trust.certificates(file).stream()
+                    .anyMatch(found -> found.getPublicKey().equals(authority.getPublicKey()));
         } catch (IOException | CertificateException e) {
             return false;
         }

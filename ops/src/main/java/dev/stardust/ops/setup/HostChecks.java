@@ -1,35 +1,35 @@
 package dev.stardust.ops.setup;
 
-import java.util.ArrayList;
-import dev.stardust.ops.resource.Checks;
-import java.nio.file.Files;
-import dev.stardust.vm.network.firewall.FirewallCheck;
-import java.util.function.Function;
-import java.util.HashMap;
 import dev.stardust.chunk.file.HostPackages;
-import dev.stardust.ops.member.HostProbes;
+import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.chunk.file.TemporaryDirectory;
+import dev.stardust.chunk.file.Tool;
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.hypervisor.machine.KvmSupport;
+import dev.stardust.ops.launch.ProductVersion;
+import dev.stardust.ops.local.FreePorts;
+import dev.stardust.ops.member.HostProbes;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.resource.Checks;
+import dev.stardust.ops.resource.Checks.Finding;
+import dev.stardust.vm.actor.Hypervisors;
+import dev.stardust.vm.network.firewall.FirewallCheck;
+import dev.stardust.vm.qemu.QemuSupport;
 import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.net.InetAddress;
-import dev.stardust.hypervisor.machine.KvmSupport;
+import java.net.NetworkInterface;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.net.NetworkInterface;
 import java.util.Optional;
-import java.nio.file.Path;
-import dev.stardust.chunk.file.ProcessUser;
-import dev.stardust.ops.launch.ProductVersion;
-import dev.stardust.vm.qemu.QemuSupport;
-import java.util.stream.Stream;
-import dev.stardust.chunk.file.TemporaryDirectory;
 import java.util.concurrent.TimeUnit;
-import dev.stardust.chunk.file.Tool;
-import dev.stardust.ops.resource.Checks.Finding;
-import dev.stardust.vm.actor.Hypervisors;
-import dev.stardust.ops.member.Settings;
-import dev.stardust.ops.local.FreePorts;
-import java.nio.file.attribute.PosixFileAttributes;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
 /** Checks this host for {@code stardust doctor}. A running node runs the checks itself, with its own privileges. */
 public final class HostChecks {
     private static final long PROGRAM_TIMEOUT_NS = TimeUnit.SECONDS.toNanos(15);
@@ -49,7 +49,8 @@ public final class HostChecks {
     public static Checks.HostReport inNode(Settings settings, Optional<Hypervisors> found) throws IOException {
         List<Finding> findings = new ArrayList<>();
         if (HostSystem.IS_LINUX) {
-            findings.addAll(new HostChecks(settings, HostChecks::output).all(found.isPresent() ? found.get() : probe(settings)));
+            findings.addAll(new HostChecks(settings, HostChecks::output)
+                    .all(found.isPresent() ? found.get() : probe(settings)));
         }
         findings.add(Finding.ok("ports", "the node listens on " + new NodeConfig(settings).address()));
         return new Checks.HostReport(ProductVersion.text(), System.currentTimeMillis(), findings);
@@ -91,12 +92,14 @@ public final class HostChecks {
         String why = kvm.why();
         String fix = stardust("up") + " --hypervisor qemu";
         if (!Files.exists(device)) {
-            why = device + " is missing. Virtualization must be enabled in the firmware, or nested virtualization in a cloud VM";
+            why = device
+                    + " is missing. Virtualization must be enabled in the firmware, or nested virtualization in a cloud VM";
             fix = "(sudo modprobe kvm_intel || sudo modprobe kvm_amd) && " + restart;
         } else if (!Files.isReadable(device) || !Files.isWritable(device)) {
             String user = System.getProperty("user.name");
             why = "user " + user + " cannot open " + device;
-            fix = "sudo chgrp kvm " + device + " && sudo chmod g+rw " + device + " && sudo usermod -aG kvm " + ShellText.quote(user) + "  # then log in again and run: " + restart;
+            fix = "sudo chgrp kvm " + device + " && sudo chmod g+rw " + device + " && sudo usermod -aG kvm "
+                    + ShellText.quote(user) + "  # then log in again and run: " + restart;
         } else if (kvm.timeoutWarning().isPresent()) {
             fix = restart;
         }
@@ -110,44 +113,67 @@ public final class HostChecks {
             return Finding.ok("qemu", "turned off with --hypervisor kvm");
         }
         QemuSupport qemu = found.qemu();
-        Optional<String> version = qemu.usable() ? programs.apply(List.of(qemu.why(), "--version")).flatMap(text -> text.lines().findFirst()) : Optional.empty();
+        Optional<String> version = qemu.usable()
+                ? programs.apply(List.of(qemu.why(), "--version"))
+                        .flatMap(text -> text.lines().findFirst())
+                : Optional.empty();
         if (version.isPresent()) {
             return Finding.ok("qemu", version.get());
         }
         String why = qemu.usable() ? "'" + qemu.why() + " --version' fails" : qemu.why();
-        String fix = "sudo " + HostPackages.install("qemu-system-x86") + " util-linux && " + stardust("down") + " && " + stardust("up");
+        String fix = "sudo " + HostPackages.install("qemu-system-x86") + " util-linux && " + stardust("down") + " && "
+                + stardust("up");
         return found.kvm().linux() ? Finding.warning("qemu", why, fix) : Finding.error("qemu", why, fix);
     }
 
     Finding ports() {
         if (!config.hasAddress()) {
-            return Finding.error("ports", "this machine does not have the node's address " + settings.bind(), stardust("up") + " --bind auto");
+            return Finding.error(
+                    "ports",
+                    "this machine does not have the node's address " + settings.bind(),
+                    stardust("up") + " --bind auto");
         }
         List<String> busy = config.unavailablePorts();
         return busy.isEmpty()
                 ? Finding.ok("ports", "the four ports from " + config.address() + " are free")
-                : Finding.error("ports", "in use or reserved: " + String.join(", ", busy) + ". If the cluster has other hosts, keep the ports and stop the program that 'ss -lntup' shows", stardust("up") + " --port-base " + FreePorts.findBase(1));
+                : Finding.error(
+                        "ports",
+                        "in use or reserved: " + String.join(", ", busy)
+                                + ". If the cluster has other hosts, keep the ports and stop the program that 'ss -lntup' shows",
+                        stardust("up") + " --port-base " + FreePorts.findBase(1));
     }
 
     /** @param bridged whether guest traffic passes the firewall's rules for a bridge */
     List<Finding> firewall(boolean bridged) throws IOException {
         if (config.isLoopback() && !bridged) {
-            return List.of(Finding.ok("firewall", "no rules are needed: the node listens on loopback, and Linux guests use no NAT bridge"));
+            return List.of(Finding.ok(
+                    "firewall",
+                    "no rules are needed: the node listens on loopback, and Linux guests use no NAT bridge"));
         }
         Map<List<String>, Optional<String>> listings = new HashMap<>();
-        Function<List<String>, String> rules = command -> listings.computeIfAbsent(command, programs).orElse("");
+        Function<List<String>, String> rules =
+                command -> listings.computeIfAbsent(command, programs).orElse("");
         NetworkInterface device = NetworkInterface.getByInetAddress(InetAddress.getByName(settings.bind()));
         List<Finding> findings = Stream.of(
-                        config.isLoopback() ? "" : FirewallCheck.ofNode(device == null ? "any" : device.getName(), settings.portBase(), rules),
+                        config.isLoopback()
+                                ? ""
+                                : FirewallCheck.ofNode(
+                                        device == null ? "any" : device.getName(), settings.portBase(), rules),
                         bridged ? FirewallCheck.ofNat(HostProbes.bridge(settings.portBase()), rules) : "")
                 .filter(problem -> !problem.isEmpty())
                 .map(problem -> problem.split(FirewallCheck.FIX, 2))
                 // Only a warning: a rule that the check cannot evaluate, such as one for a source address, may accept.
-                .map(parts -> Finding.warning("firewall", parts[0], "sudo " + parts[1].replaceAll("; | && ", " && sudo ")))
+                .map(parts ->
+                        Finding.warning("firewall", parts[0], "sudo " + parts[1].replaceAll("; | && ", " && sudo ")))
                 .toList();
         if (listings.values().stream().allMatch(Optional::isEmpty)) {
-            return List.of(Finding.warning("firewall", "not checked: reading the rules needs root, and nft or iptables",
-                    ProcessUser.isRoot() ? "sudo " + HostPackages.install("nftables") : "sudo nft list ruleset  # must accept ports " + settings.portBase() + " to " + (settings.portBase() + 3)));
+            return List.of(Finding.warning(
+                    "firewall",
+                    "not checked: reading the rules needs root, and nft or iptables",
+                    ProcessUser.isRoot()
+                            ? "sudo " + HostPackages.install("nftables")
+                            : "sudo nft list ruleset  # must accept ports " + settings.portBase() + " to "
+                                    + (settings.portBase() + 3)));
         }
         return findings.isEmpty() ? List.of(Finding.ok("firewall", "no rule drops Stardust's traffic")) : findings;
     }
@@ -155,11 +181,15 @@ public final class HostChecks {
     /** Returns nothing on a host without systemd. */
     Optional<Finding> clock() {
         return programs.apply(List.of("timedatectl", "show", "--value", "--property=NTPSynchronized"))
-                .map(synced -> synced.equals("yes") ? Finding.ok("clock", "synchronized by NTP") : Finding.warning("clock", "the clock is not synchronized by NTP", "sudo timedatectl set-ntp true"));
+                .map(synced -> synced.equals("yes")
+                        ? Finding.ok("clock", "synchronized by NTP")
+                        : Finding.warning(
+                                "clock", "the clock is not synchronized by NTP", "sudo timedatectl set-ntp true"));
     }
 
     private String stardust(String command) {
-        return (ProcessUser.isRoot() ? "sudo " : "") + "stardust " + command + (settings.data().equals(SystemService.DATA) ? "" : " --data " + ShellText.quote(settings.data()));
+        return (ProcessUser.isRoot() ? "sudo " : "") + "stardust " + command
+                + (settings.data().equals(SystemService.DATA) ? "" : " --data " + ShellText.quote(settings.data()));
     }
 
     private static Optional<String> output(List<String> command) {

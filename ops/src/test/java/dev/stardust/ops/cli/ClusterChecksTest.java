@@ -1,29 +1,50 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.ops.resource.Checks;
-import java.util.List;
-import dev.stardust.ops.resource.Nodes;
-import dev.stardust.ops.launch.ProductVersion;
-import org.junit.jupiter.api.Test;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.stardust.ops.launch.ProductVersion;
+import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Checks.Finding;
+import dev.stardust.ops.resource.Nodes;
+import java.util.List;
+import org.junit.jupiter.api.Test;
 
 /** Plants a fault for each cluster check of {@code stardust doctor}. */
 class ClusterChecksTest {
     private static List<String> problems(List<Finding> findings) {
-        return findings.stream().filter(finding -> !finding.status().equals("ok")).map(finding -> finding.check() + ": " + finding.fix().replaceFirst(" +#.*", "")).toList();
+        return findings.stream()
+                .filter(finding -> !finding.status().equals("ok"))
+                .map(finding -> finding.check() + ": " + finding.fix().replaceFirst(" +#.*", ""))
+                .toList();
     }
 
     private static List<String> host(String version, long skewMs) {
-        return problems(ClusterChecks.ofHost(() -> new Checks.HostReport(version, System.currentTimeMillis() + skewMs, List.of())));
+        return problems(ClusterChecks.ofHost(
+                () -> new Checks.HostReport(version, System.currentTimeMillis() + skewMs, List.of())));
     }
 
     private static List<String> failingHost(int code) {
-        return problems(ClusterChecks.ofHost(() -> { throw new CliException(code, "failed"); }));
+        return problems(ClusterChecks.ofHost(() -> {
+            throw new CliException(code, "failed");
+        }));
     }
 
     private static List<String> cluster(String leader, int alive, long single, Nodes.Copying... copying) {
-        return problems(ClusterChecks.ofCluster(new Nodes.Cluster("id", leader, 1, 3, alive, 0, 1, 9, 9, 1L, 2, List.of(copying), true, new Nodes.SingleCopies(single, List.of()))));
+        return problems(ClusterChecks.ofCluster(new Nodes.Cluster(
+                "id",
+                leader,
+                1,
+                3,
+                alive,
+                0,
+                1,
+                9,
+                9,
+                1L,
+                2,
+                List.of(copying),
+                true,
+                new Nodes.SingleCopies(single, List.of()))));
     }
 
     @Test
@@ -42,15 +63,22 @@ class ClusterChecksTest {
         assertEquals(List.of("quorum: stardust up"), cluster(Nodes.NO_LEADER, 3, 0));
         assertEquals(List.of("copies: stardust up"), cluster("a", 2, 5));
         assertEquals(List.of("copies: stardust cluster status"), cluster("a", 3, 5, new Nodes.Copying("a", 40, "")));
-        assertEquals(List.of("copies: stardust up --copy-mibs 64"), cluster("a", 3, 5, new Nodes.Copying("a", 0, "--copy-mibs is 0")));
+        assertEquals(
+                List.of("copies: stardust up --copy-mibs 64"),
+                cluster("a", 3, 5, new Nodes.Copying("a", 0, "--copy-mibs is 0")));
     }
 
     @Test
     void failedBootOnTheDefaultVmmIsAnErrorThatNamesQemu() {
-        Nodes.Hypervisors found = new Nodes.Hypervisors(new Nodes.Kvm(true, true, ""), new Nodes.Qemu(true, "kvm", ""), "kvm");
-        BootCheck check = new BootCheck(null, new Nodes.Self("a-1", "a", "member", "id", "", 1, found), 1, "stardust up");
+        Nodes.Hypervisors found =
+                new Nodes.Hypervisors(new Nodes.Kvm(true, true, ""), new Nodes.Qemu(true, "kvm", ""), "kvm");
+        BootCheck check =
+                new BootCheck(null, new Nodes.Self("a-1", "a", "member", "id", "", 1, found), 1, "stardust up");
         assertEquals("error", check.judge("kvm", "triple fault").status());
-        assertEquals("stardust up --hypervisor qemu", check.judge("kvm", "triple fault").fix());
-        assertEquals("stardust up --accel tcg", check.judge("qemu", "triple fault").fix());
+        assertEquals(
+                "stardust up --hypervisor qemu",
+                check.judge("kvm", "triple fault").fix());
+        assertEquals(
+                "stardust up --accel tcg", check.judge("qemu", "triple fault").fix());
     }
 }

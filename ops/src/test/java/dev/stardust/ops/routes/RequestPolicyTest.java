@@ -1,11 +1,11 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.resource.Checks;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Bundles;
+import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.GuestGc;
@@ -37,7 +37,8 @@ class RequestPolicyTest {
         for (Class<?> resource : List.of(
                 Api.class,
                 Bundles.class,
-                Checks.class, Clusters.class,
+                Checks.class,
+                Clusters.class,
                 Deployments.class,
                 Guests.class,
                 Images.class,

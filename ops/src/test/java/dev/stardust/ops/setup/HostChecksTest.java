@@ -1,31 +1,33 @@
 package dev.stardust.ops.setup;
 
-import dev.stardust.vm.qemu.Accelerator;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chunk.file.Tool;
 import dev.stardust.cluster.security.Authority;
-import java.nio.channels.DatagramChannel;
-import java.nio.file.Files;
-import java.util.HashMap;
+import dev.stardust.hypervisor.machine.KvmSupport;
+import dev.stardust.ops.local.FreePorts;
+import dev.stardust.ops.resource.Checks.Finding;
+import dev.stardust.vm.actor.Hypervisors;
+import dev.stardust.vm.qemu.Accelerator;
+import dev.stardust.vm.qemu.QemuSupport;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.channels.DatagramChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.time.Instant;
-import dev.stardust.hypervisor.machine.KvmSupport;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
-import dev.stardust.vm.qemu.QemuSupport;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.Test;
-import dev.stardust.chunk.file.Tool;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
-import dev.stardust.ops.resource.Checks.Finding;
-import dev.stardust.vm.actor.Hypervisors;
-import dev.stardust.ops.local.FreePorts;
-import java.time.Duration;
+import org.junit.jupiter.api.io.TempDir;
+
 /** Plants a fault for each host check of {@code stardust doctor}. */
 class HostChecksTest {
     private static final KvmSupport KVM = new KvmSupport(true, true, "");
@@ -66,7 +68,10 @@ class HostChecksTest {
         KvmSupport unfit = new KvmSupport(true, false, "cannot run Linux");
         expect("warning", "--hypervisor qemu", checks.kvm(new Hypervisors(unfit, QEMU), device));
         expect("error", "--hypervisor qemu", checks.kvm(new Hypervisors(unfit, NO_QEMU), device));
-        expect("warning", "stardust down", checks.kvm(new Hypervisors(KvmSupport.none("the probe timed out after 20 s"), QEMU), device));
+        expect(
+                "warning",
+                "stardust down",
+                checks.kvm(new Hypervisors(KvmSupport.none("the probe timed out after 20 s"), QEMU), device));
         expect("ok", "", checks.kvm(new Hypervisors(KVM, QEMU), device));
         expect("ok", "", checks(Map.of("hypervisor", "qemu")).kvm(new Hypervisors(unfit, QEMU), device));
     }
@@ -98,7 +103,9 @@ class HostChecksTest {
         expect("warning", "nft", checks.firewall(false).get(0));
         String rules = "*filter\n:INPUT DROP [0:0]\n-A INPUT -p tcp -m tcp --dport 7700:7702 -j ACCEPT\n";
         programs.put("iptables-save", rules + "COMMIT\n");
-        assertEquals("sudo iptables -I INPUT -p udp --dport 7703 -j ACCEPT", checks.firewall(false).get(0).fix());
+        assertEquals(
+                "sudo iptables -I INPUT -p udp --dport 7703 -j ACCEPT",
+                checks.firewall(false).get(0).fix());
         programs.put("iptables-save", rules + "-A INPUT -p udp -m udp --dport 7703 -j ACCEPT\nCOMMIT\n");
         expect("ok", "", checks.firewall(false).get(0));
         expect("warning", "--dports 53,67", checks.firewall(true).get(0));
@@ -120,7 +127,12 @@ class HostChecksTest {
         paste(checks.permissions(data).get(0));
         expect("ok", "", checks.permissions(data).get(0));
         expect("error", "mount", checks.permissions(data.resolve("shm")).get(0));
-        expect("error", "STARDUST_DATA", new DataChecks(config(Map.of("data", token + "/data"))).permissions(data).get(0));
+        expect(
+                "error",
+                "STARDUST_DATA",
+                new DataChecks(config(Map.of("data", token + "/data")))
+                        .permissions(data)
+                        .get(0));
     }
 
     @Test
@@ -134,8 +146,10 @@ class HostChecksTest {
     @Test
     void foreignDamagedAndInvalidCertificatesAreErrors() throws IOException {
         Instant now = Instant.now();
-        Files.writeString(data.resolve("authority.key"), Authority.make("ours", now).secretText());
-        Files.writeString(data.resolve("authority.pem"), Authority.make("other", now).publicText());
+        Files.writeString(
+                data.resolve("authority.key"), Authority.make("ours", now).secretText());
+        Files.writeString(
+                data.resolve("authority.pem"), Authority.make("other", now).publicText());
         DataChecks checks = new DataChecks(config(Map.of()));
         paste(checks.certificates(now));
         expect("ok", "", checks.certificates(now));

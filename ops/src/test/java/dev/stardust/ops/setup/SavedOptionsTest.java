@@ -1,18 +1,22 @@
 package dev.stardust.ops.setup;
 
-import java.nio.file.Files;
-import java.io.IOException;
-import java.util.Map;
-import dev.stardust.ops.launch.NodeAddressFile;
-import java.nio.file.Path;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+
+import dev.stardust.ops.launch.NodeAddressFile;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
 class SavedOptionsTest {
     @Test
     void commentsAndOtherSettingsAreKept() throws IOException {
-        assertEquals("# VPN\nmtu: 1400\nname: \"no\"\n", SavedOptions.merge("name: a\n# VPN\nmtu: 1400", Map.of("name", "no")));
+        assertEquals(
+                "# VPN\nmtu: 1400\nname: \"no\"\n",
+                SavedOptions.merge("name: a\n# VPN\nmtu: 1400", Map.of("name", "no")));
         assertEquals("mtu: \"1400\"\nname: \"b\"\n", SavedOptions.merge("{name: a, mtu: 1400}", Map.of("name", "b")));
     }
 

@@ -15,14 +15,15 @@ import java.util.function.Function;
  */
 public final class FirewallCheck {
     /** Separates a problem from its commands, which are separated by "; ". */
-public static final String FIX = "; allow this traffic with: ";
+    public static final String FIX = "; allow this traffic with: ";
 
-private static final String FIREWALLD = "inet firewalld";
+    private static final String FIREWALLD = "inet firewalld";
     private static final List<String> LIST_IPTABLES = List.of("iptables-save");
     private static final List<String> LIST_NFTABLES = List.of("nft", "--json", "list", "ruleset");
 
     /** The guests' bridge, or empty when the node's ports are checked. */
-private final String bridge;
+    private final String bridge;
+
     private final List<Map<String, Chain>> tables = new ArrayList<>();
 
     private FirewallCheck(String bridge, String iptables, String nftables) {
@@ -48,16 +49,16 @@ private final String bridge;
     }
 
     /** Checks the traffic from other hosts to a node's three TCP ports and its UDP port on a network interface. */
-public static String ofNode(String device, int portBase, Function<List<String>, String> output) {
-Map<String, Packet> packets = new LinkedHashMap<>();
-for (int port = portBase; port <= portBase + 3; port++) {
-String protocol = port < portBase + 3 ? "tcp" : "udp";
-packets.put(port + "/" + protocol, Packet.toNode(device, protocol, port));
-}
-return new FirewallCheck("", output.apply(LIST_IPTABLES), output.apply(LIST_NFTABLES)).check(packets);
-}
+    public static String ofNode(String device, int portBase, Function<List<String>, String> output) {
+        Map<String, Packet> packets = new LinkedHashMap<>();
+        for (int port = portBase; port <= portBase + 3; port++) {
+            String protocol = port < portBase + 3 ? "tcp" : "udp";
+            packets.put(port + "/" + protocol, Packet.toNode(device, protocol, port));
+        }
+        return new FirewallCheck("", output.apply(LIST_IPTABLES), output.apply(LIST_NFTABLES)).check(packets);
+    }
 
-static String ofNat(String bridge, String iptables, String nftables) {
+    static String ofNat(String bridge, String iptables, String nftables) {
         Map<String, Packet> packets = new LinkedHashMap<>();
         packets.put("DHCP requests from guests", Packet.dhcp(bridge));
         packets.put("DNS requests from guests", Packet.dns(bridge));
@@ -78,22 +79,31 @@ static String ofNat(String bridge, String iptables, String nftables) {
                 .filter(chain -> chain.hook().equals(packet.hook()) && chain.drops(packet, table))
                 .forEach(chain -> {
                     dropped.add(what);
-                    commands.add(bridge.isEmpty() ? openPort(packet, chain, table.keySet()) : command(packet, chain, table.keySet()));
+                    commands.add(
+                            bridge.isEmpty()
+                                    ? openPort(packet, chain, table.keySet())
+                                    : command(packet, chain, table.keySet()));
                 })));
         return dropped.isEmpty()
                 ? ""
-                : "the firewall of this host drops " + String.join(", ", dropped) + FIX
-                        + String.join("; ", commands);
+                : "the firewall of this host drops " + String.join(", ", dropped) + FIX + String.join("; ", commands);
     }
 
     private static String openPort(Packet packet, Chain chain, Set<String> names) {
-String port = packet.to() + "/" + packet.protocol();
-if (chain.table().equals(FIREWALLD)) { return "firewall-cmd --permanent --add-port=" + port + " && firewall-cmd --reload"; }
-if (!chain.table().isEmpty()) { return "nft insert rule " + chain.table() + " " + chain.name() + " " + packet.protocol() + " dport " + packet.to() + " accept"; }
-return names.stream().anyMatch(name -> name.startsWith("ufw-")) ? "ufw allow " + port : "iptables -I " + chain.name() + " -p " + packet.protocol() + " --dport " + packet.to() + " -j ACCEPT";
-}
+        String port = packet.to() + "/" + packet.protocol();
+        if (chain.table().equals(FIREWALLD)) {
+            return "firewall-cmd --permanent --add-port=" + port + " && firewall-cmd --reload";
+        }
+        if (!chain.table().isEmpty()) {
+            return "nft insert rule " + chain.table() + " " + chain.name() + " " + packet.protocol() + " dport "
+                    + packet.to() + " accept";
+        }
+        return names.stream().anyMatch(name -> name.startsWith("ufw-"))
+                ? "ufw allow " + port
+                : "iptables -I " + chain.name() + " -p " + packet.protocol() + " --dport " + packet.to() + " -j ACCEPT";
+    }
 
-private String command(Packet packet, Chain chain, Set<String> names) {
+    private String command(Packet packet, Chain chain, Set<String> names) {
         // Allowing all traffic to the bridge is safe: our own rules admit only replies and published ports.
         String way = packet.in().equals(bridge) ? "in" : "out";
         boolean input = packet.hook().equals("input");

@@ -25,9 +25,11 @@ record Packet(
     }
 
     /** Another host's first packet to a port of the node. */
-static Packet toNode(String device, String protocol, int port) { return new Packet("input", device, "", protocol, ANY_PORT, port, "LOCAL", Set.of("NEW")); }
+    static Packet toNode(String device, String protocol, int port) {
+        return new Packet("input", device, "", protocol, ANY_PORT, port, "LOCAL", Set.of("NEW"));
+    }
 
-/** A guest's DNS query. */
+    /** A guest's DNS query. */
     static Packet dns(String bridge) {
         return new Packet("input", bridge, "", "udp", ANY_PORT, 53, "LOCAL", Set.of("NEW"));
     }
