@@ -107,6 +107,7 @@ ls -L "$prefix"/share/{man/man1/stardust-run.1.gz,bash-completion/completions/st
 ok "installed $(stardust --version) without Java or a compiler"
 
 member up
+member doctor --no-boot
 member run -d --name old busybox sleep 100000
 member run -d --name neighbour busybox sleep 100000
 mark old
@@ -130,7 +131,7 @@ prints "3333 MiB" member node ls --node https://127.0.0.1:7700
 not as alice cat /var/lib/stardust/authority.key
 stardust down
 not systemctl is-active stardust
-stardust up
+stardust up --copy-mibs 32
 never_restarted old
 ok "restarted the service with new settings, a new token and TLS"
 
