@@ -1,6 +1,9 @@
 # shellcheck shell=bash
 # `stardust package` and `stardust install`; sourced by the launcher after scripts/build.sh.
 : "${root:?}" "${program:?}" "${java:?}"
+# shellcheck source=/dev/null
+source "$root/packaging/class-archives.sh"
+class_lists=$program/archives
 
 run_package() { # [deb|tar]
   local formats=(deb tar)
@@ -44,7 +47,7 @@ write_packages() { # directory, formats...
 
 # Creates the directory that all formats contain. Sets work, version and tree.
 assemble() {
-  local kind digest
+  local digest
   umask 022
   mkdir -p "$root/target"
   work=$(mktemp -d "$root/target/package.XXXXXX")
@@ -56,24 +59,44 @@ assemble() {
   install -D -t "$tree/libexec" "$root"/packaging/libexec/*
   install -D -m 644 -t "$tree" "$program/ops-$version.jar" "$root"/{LICENSE,README.md,CHANGELOG.md}
   install -D -m 644 -t "$tree/lib" "$program"/lib/*.jar
-  install -D -m 644 -t "$tree/scripts" "$root"/scripts/{jvm.sh,cli.options} "$root/packaging/install-options.sh"
+  install -D -m 644 -t "$tree/scripts" "$root"/scripts/{jvm.sh,cli.options} "$root"/packaging/{class-archives,install-options}.sh
   install -D -m 644 -t "$tree/systemd" "$root"/packaging/systemd/*
   cp -R "$root"/{docs,examples} "$tree"
-  mkdir "$tree/archives"
-  for kind in cli node worker; do
-    if [ ! -s "$program/archives/$kind.classes" ]; then
-      echo "stardust: cannot package: the build recorded no $kind classes. Fix the error in $program/rehearsal.log" \
-        "(the build needs KVM or QEMU), delete $program/stardust-build, and try again." >&2
-      exit 6
-    fi
-    cp "$program/archives/$kind.classes" "$tree/archives"
-  done
   source_commit >"$tree/commit"
   add_runtime
   add_shared_files
   chmod -R u+w,a+rX,go-w "$tree"
   digest=$(cd "$tree" && find . -type f -print0 | LC_ALL=C sort -z | xargs -0 sha256sum | sha256sum)
   echo "$version-${digest:0:12}" >"$tree/build-id"
+  add_class_archives
+}
+
+# The checkout's own archives match only the JDK that created them.
+add_class_archives() {
+  local java=$tree/runtime/bin/java kind jars dumps=() dump
+  for kind in cli node worker; do
+    if [ ! -s "$class_lists/$kind.classes" ]; then
+      echo "stardust: cannot package: the build recorded no $kind classes. Fix the error in $program/rehearsal.log," \
+        "delete $program/stardust-build, and try again." >&2
+      exit 6
+    fi
+  done
+  echo "stardust: creating the Java class archives" >&2
+  mkdir "$tree/archives"
+  reset_jar_times "$tree"
+  jars=$(program=$(padded_path "$tree") class_path)
+  for kind in cli node worker; do
+    dump_static_archive "$class_lists/$kind.classes" "$jars" "$tree/archives/$kind.jsa" >>"$work/dump.log" 2>&1 &
+    dumps+=($!)
+  done
+  for dump in "${dumps[@]}"; do
+    wait "$dump" || {
+      wait
+      tail "$work/dump.log" >&2
+      echo "stardust: cannot create the Java class archives" >&2
+      exit 1
+    }
+  done
 }
 
 add_runtime() {
@@ -116,6 +139,7 @@ write_deb() { # directory
 
   mkdir -p "$deb"/{usr/bin,usr/lib/stardust,etc/stardust,lib/systemd}
   cp -al "$tree" "$home"
+  relocate_archives "$home" "/usr/lib/stardust/versions/$(<"$tree/build-id")"
   rm "$home"/{install,scripts/install-options.sh,LICENSE}
   ln -s ../lib/stardust/current/bin/stardust "$deb/usr/bin/stardust"
   mv "$home/share" "$deb/usr"
@@ -133,7 +157,7 @@ write_deb() { # directory
   (cd "$deb" && find lib usr -type f -exec md5sum {} +) >"$deb/DEBIAN/md5sums"
   sed "s/@VERSION@/$release/; s/@MAINTAINER@/$maintainer/; s/@LIBC@/${libc#* }/; s/@SIZE@/$(du -sk "$deb" | cut -f1)/" \
     "$root/packaging/debian/control" >"$deb/DEBIAN/control"
-  # Most of the content is jars, which are already compressed.
+  # gzip, because the default, xz, takes minutes.
   dpkg-deb --root-owner-group -Zgzip -z6 --build "$deb" "$work" >/dev/null
   rm -f "$1"/stardust_*.deb
   mv "$work"/*.deb "$1"

@@ -78,8 +78,8 @@ class_path() {
   printf '%s' "${first[*]}:${last[*]}"
 }
 
-dump_static_archive() { # kind of JVM, class path, output file
-  "$java" -Xshare:dump -XX:+UseG1GC -XX:SharedClassListFile="$program/archives/$1.classes" -XX:SharedArchiveFile="$3" -cp "$2"
+dump_static_archive() { # class list, class path, output file
+  "$java" -Xshare:dump -XX:+UseG1GC -XX:SharedClassListFile="$1" -XX:SharedArchiveFile="$3" -cp "$2"
 }
 
 run_cli() { # class path, command-line arguments

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds Stardust in one format, boots a copy of the Debian tree without a network, and runs walk.sh in it.
+# Boots a copy of the Debian tree without a network, and runs walk.sh in it. Needs the output of `stardust package`.
 # Usage: container.sh TREE deb|tar|git
 set -euo pipefail
 umask 022
@@ -24,21 +24,20 @@ cp -a "$1" "$work/root"
 install -D -t "$input" "$here/walk.sh"
 case "$format" in
   deb)
-    "$checkout/stardust" package deb
     cp "$checkout"/target/packages/*.deb "$input/stardust.deb"
     lintian --allow-root --fail-on error "$input/stardust.deb"
     echo "ok: lintian reports no errors"
     ;;
   tar)
-    "$checkout/stardust" package tar
     cp "$checkout"/target/packages/*.tar.gz "$input/stardust.tar.gz"
     ;;
   git)
     # A build needs the JDK, so it runs outside the container.
     git clone --depth 1 "file://$checkout" "$work/clone"
+    commit=$(git -C "$work/clone" rev-parse --short=8 HEAD)
     "$work/clone/stardust" install --prefix "$work/root/opt/my tools"
     rm -rf "$work/clone"
-    "$work/root/opt/my tools/bin/stardust" --version | grep -F "$(git -C "$checkout" rev-parse --short=8 HEAD))"
+    "$work/root/opt/my tools/bin/stardust" --version | grep -F "$commit)"
     echo "ok: installed from a git URL, and deleted the checkout"
     ;;
 esac

@@ -59,6 +59,8 @@ class ArchiveTest {
                 root=$1
                 source "$root/scripts/build.sh"
                 source "$root/packaging/package.sh"
+                class_lists=$2 # Short lists save a minute.
+                for kind in cli node worker; do echo dev/stardust/ops/cli/Main >"$2/$kind.classes"; done
                 write_packages "$2" tar
                 tar -xf "$2"/*.tar.gz -C "$2" --strip-components=1
                 """;

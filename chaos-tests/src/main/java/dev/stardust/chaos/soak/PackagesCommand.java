@@ -34,6 +34,9 @@ final class PackagesCommand implements Callable<Integer> {
         }
         Report report = new Report("soak-packages", "Packages", "./stardust soak packages", System.out);
         Path tree = debianTree();
+        if (only != Source.GIT) {
+            External.run(STEP_TIMEOUT_S, List.of(home.resolve("stardust").toString(), "package"));
+        }
         for (Source source : only == null ? List.of(Source.values()) : List.of(only)) {
             String name = source.name().toLowerCase(Locale.ROOT);
             report.add("## " + name);
