@@ -155,7 +155,8 @@ final class JavaCompatibility {
 
     private static List<String> moduleJars(Version version) {
         return Stream.of(version.classPath().split(":"))
-                .filter(jar -> jar.matches(".*/(hypervisor-native|cluster|chunk-actor|vm-actor|migration|scheduler|ops)-[0-9][^/]*"))
+                .filter(jar -> jar.matches(
+                        ".*/(hypervisor-native|cluster|chunk-actor|vm-actor|migration|scheduler|ops)-[0-9][^/]*"))
                 .toList();
     }
 

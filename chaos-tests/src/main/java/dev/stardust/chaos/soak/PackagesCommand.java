@@ -1,27 +1,40 @@
 package dev.stardust.chaos.soak;
 
-import java.util.concurrent.Callable;
-import picocli.CommandLine.Command;
 import dev.stardust.chaos.External;
-import java.nio.file.Files;
-import java.io.IOException;
+import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.lab.LabCache;
+import dev.stardust.chaos.report.Report;
+import dev.stardust.chunk.file.ProcessUser;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
-import java.nio.file.Path;
-import dev.stardust.chunk.file.ProcessUser;
-import dev.stardust.chaos.report.Report;
-import dev.stardust.chaos.ToolException;
+
 /** Implements {@code stardust soak packages}. The steps inside the container are in {@code walk.sh}. */
-@Command(name = "packages", mixinStandardHelpOptions = true, footerHeading = "%nExample:%n", footer = "  ./stardust soak packages --only deb",
-        description = "Install, upgrade and remove Stardust in a Debian 12 container with systemd and without Java," + " while a VM runs. Needs root.")
+@Command(
+        name = "packages",
+        mixinStandardHelpOptions = true,
+        footerHeading = "%nExample:%n",
+        footer = "  ./stardust soak packages --only deb",
+        description = "Install, upgrade and remove Stardust in a Debian 12 container with systemd and without Java,"
+                + " while a VM runs. Needs root.")
 final class PackagesCommand implements Callable<Integer> {
     private static final int STEP_TIMEOUT_S = 2_400;
 
-    private enum Source { DEB, TAR, GIT }
+    private enum Source {
+        DEB,
+        TAR,
+        GIT
+    }
 
-    @Option(names = "--only", paramLabel = "deb|tar|git", description = "Install only from this source (default: all three).")
+    @Option(
+            names = "--only",
+            paramLabel = "deb|tar|git",
+            description = "Install only from this source (default: all three).")
     private Source only;
 
     private final Path home = Report.home().toAbsolutePath();
@@ -50,7 +63,10 @@ final class PackagesCommand implements Callable<Integer> {
     private Path debianTree() throws IOException {
         Path control = home.resolve("packaging/debian/control");
         String recipe = Files.readString(control) + Files.readString(scripts.resolve("tree.sh"));
-        return LabCache.ofUser().get("debian-" + Integer.toHexString(recipe.hashCode()), tree -> run("tree.sh", control.toString(), tree.toString()));
+        return LabCache.ofUser()
+                .get(
+                        "debian-" + Integer.toHexString(recipe.hashCode()),
+                        tree -> run("tree.sh", control.toString(), tree.toString()));
     }
 
     private String run(String script, String first, String second) {

@@ -1,6 +1,5 @@
 package dev.stardust.chunk.http;
 
-import java.util.Optional;
 import dev.stardust.cluster.security.Trust;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
@@ -12,6 +11,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import javax.net.ssl.SSLSocketFactory;
@@ -22,7 +22,8 @@ import javax.net.ssl.SSLSocketFactory;
  */
 final class CaDirectories {
     /** The CA bundles of Debian and Arch, of Fedora, and of SUSE. */
-    private static final List<String> HOST_BUNDLES = List.of("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem");
+    private static final List<String> HOST_BUNDLES =
+            List.of("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem");
 
     private final List<Path> roots = new ArrayList<>();
 
@@ -71,14 +72,16 @@ final class CaDirectories {
     /** The Java runtime of a package has no CAs of its own, because the host's updates would not reach them. */
     private synchronized List<X509Certificate> hostAuthorities() throws IOException {
         if (hostAuthorities == null) {
-            Optional<Path> bundle = HOST_BUNDLES.stream().map(Path::of).filter(Files::exists).findFirst();
+            Optional<Path> bundle =
+                    HOST_BUNDLES.stream().map(Path::of).filter(Files::exists).findFirst();
             if (bundle.isEmpty() || Files.exists(Path.of(System.getProperty("java.home"), "lib/security/cacerts"))) {
                 return List.of();
             }
             try {
                 hostAuthorities = Trust.certificates(bundle.get());
             } catch (CertificateException e) {
-                throw new ConnectionSetupException(bundle.get() + " is damaged. Reinstall the package ca-certificates", e);
+                throw new ConnectionSetupException(
+                        bundle.get() + " is damaged. Reinstall the package ca-certificates", e);
             }
         }
         return hostAuthorities;

@@ -1,15 +1,16 @@
 package dev.stardust.ops.cli;
 
-import picocli.CommandLine.Model.ArgSpec;
-import picocli.CommandLine;
-import picocli.CommandLine.Model.CommandSpec;
-import java.nio.file.Files;
+import dev.stardust.ops.launch.ProductVersion;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
-import java.nio.file.Path;
-import dev.stardust.ops.launch.ProductVersion;
 import java.util.stream.Stream;
+import picocli.CommandLine;
+import picocli.CommandLine.Model.ArgSpec;
+import picocli.CommandLine.Model.CommandSpec;
+
 /** Writes a man page for each command when a package is built. The pages have the content of {@code --help}. */
 final class ManPages {
     private final CommandSpec command;
@@ -32,18 +33,27 @@ final class ManPages {
     }
 
     private static List<CommandSpec> subcommands(CommandSpec command) {
-        return command.subcommands().values().stream().distinct().map(CommandLine::getCommandSpec).filter(spec -> !spec.usageMessage().hidden()).toList();
+        return command.subcommands().values().stream()
+                .distinct()
+                .map(CommandLine::getCommandSpec)
+                .filter(spec -> !spec.usageMessage().hidden())
+                .toList();
     }
 
     private String render() {
         String name = command.qualifiedName("-");
-        page.append(".TH %s 1 \"\" \"Stardust %s\"\n.nh\n.ad l\n".formatted(name.toUpperCase(Locale.ROOT), ProductVersion.number()));
+        page.append(".TH %s 1 \"\" \"Stardust %s\"\n.nh\n.ad l\n"
+                .formatted(name.toUpperCase(Locale.ROOT), ProductVersion.number()));
         section("Name", List.of(line(name + " - " + summary(command))));
         section("Synopsis", List.of(line(HelpLayout.synopsis(command))));
         section("Description", paragraphs(command.usageMessage().description()));
         section("Arguments", items(command.positionalParameters()));
         HelpLayout.optionGroups(command).forEach((heading, options) -> section(heading, items(options)));
-        section("Commands", subcommands(command).stream().map(spec -> item(reference(spec), summary(spec))).toList());
+        section(
+                "Commands",
+                subcommands(command).stream()
+                        .map(spec -> item(reference(spec), summary(spec)))
+                        .toList());
         section("Examples", paragraphs(command.usageMessage().footer()));
         if (command.parent() != null) {
             section("See also", List.of(line(reference(command.parent()))));
@@ -71,7 +81,10 @@ final class ManPages {
     }
 
     private static List<String> items(List<? extends ArgSpec> arguments) {
-        return arguments.stream().filter(argument -> !argument.hidden()).map(argument -> item(HelpLayout.label(argument), String.join(" ", argument.description()))).toList();
+        return arguments.stream()
+                .filter(argument -> !argument.hidden())
+                .map(argument -> item(HelpLayout.label(argument), String.join(" ", argument.description())))
+                .toList();
     }
 
     private static String item(String label, String text) {
@@ -80,6 +93,11 @@ final class ManPages {
 
     /** Escapes the characters that roff would interpret, or replace by typographic ones that a shell rejects. */
     private static String line(String text) {
-        return text.replace("\\", "\\e").replace("-", "\\-").replace("'", "\\(aq").replace("~", "\\(ti").replaceAll("(?m)^\\.", "\\\\&.") + "\n";
+        return text.replace("\\", "\\e")
+                        .replace("-", "\\-")
+                        .replace("'", "\\(aq")
+                        .replace("~", "\\(ti")
+                        .replaceAll("(?m)^\\.", "\\\\&.")
+                + "\n";
     }
 }

@@ -42,8 +42,7 @@ public final class LocalAgent implements AgentCommand.Program {
         }
         URL resource = GuestAgent.class.getResource("stardust-agent");
         if (resource == null) {
-            throw new IOException(
-                    "the guest agent is missing from this installation: rebuild or reinstall Stardust");
+            throw new IOException("the guest agent is missing from this installation: rebuild or reinstall Stardust");
         }
         if (resource.getProtocol().equals("file")) {
             return new LocalAgent(start(Path.of(URI.create(resource.toString())), arguments));

@@ -1,9 +1,10 @@
 package dev.stardust.ops.launch;
 
-import java.nio.file.Files;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+
 /**
  * The version of this installation. The commit is kept outside the jars, so that a commit that changes no code
  * invalidates neither class archives nor Secure Boot signatures.
@@ -42,7 +43,8 @@ public final class ProductVersion {
 
     private static String readCommit() {
         try {
-            return Files.readString(Installation.programDirectory().resolve("commit")).strip();
+            return Files.readString(Installation.programDirectory().resolve("commit"))
+                    .strip();
         } catch (IOException e) {
             return UNKNOWN;
         }

@@ -1,12 +1,12 @@
 package dev.stardust.ops.launch;
 
-import java.nio.file.Files;
-import java.io.IOException;
-import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import dev.stardust.chunk.file.ProcessUser;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFileAttributes;
+import java.nio.file.attribute.PosixFilePermissions;
 
 /**
  * The Unix group whose members may use the node of the systemd service. Root grants that access by giving the data
@@ -23,7 +23,8 @@ public final class ServiceGroup {
     public static boolean owns(Path path) {
         try {
             PosixFileAttributes attributes = Files.readAttributes(path, PosixFileAttributes.class);
-            return attributes.owner().getName().equals("root") && attributes.group().getName().equals(NAME);
+            return attributes.owner().getName().equals("root")
+                    && attributes.group().getName().equals(NAME);
         } catch (IOException | UnsupportedOperationException e) {
             return false;
         }
@@ -34,7 +35,8 @@ public final class ServiceGroup {
         Path directory = file.toAbsolutePath().getParent();
         if (owns(directory) && Files.exists(file) && ProcessUser.isRoot()) {
             PosixFileAttributeView view = Files.getFileAttributeView(file, PosixFileAttributeView.class);
-            view.setGroup(Files.readAttributes(directory, PosixFileAttributes.class).group());
+            view.setGroup(
+                    Files.readAttributes(directory, PosixFileAttributes.class).group());
             view.setPermissions(PosixFilePermissions.fromString("rw-r-----"));
         }
     }

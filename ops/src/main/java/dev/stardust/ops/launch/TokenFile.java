@@ -1,6 +1,5 @@
 package dev.stardust.ops.launch;
 
-import java.nio.file.attribute.PosixFilePermission;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.DurableFiles;
@@ -10,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermission;
 import java.security.SecureRandom;
 import java.util.HexFormat;
 
@@ -43,7 +43,9 @@ public final class TokenFile {
 
     /** Returns whether a user other than the owner and the members of the {@link ServiceGroup} can read a token. */
     public static boolean isExposed(Path file) throws IOException {
-        return ServiceGroup.owns(file) ? Files.getPosixFilePermissions(file).contains(PosixFilePermission.OTHERS_READ) : OwnerOnly.isExposed(file);
+        return ServiceGroup.owns(file)
+                ? Files.getPosixFilePermissions(file).contains(PosixFilePermission.OTHERS_READ)
+                : OwnerOnly.isExposed(file);
     }
 
     /** Writes atomically, because an empty token would admit everyone. */
