@@ -13,10 +13,12 @@ mkdir -p "${log%/*}"
 : >"$log"
 exec 3>&1 >>"$log" 2>&1
 
+cgroups=()
 finish() {
   local status=$?
   if [ "$status" -eq 0 ]; then sed -n 's/^ok: /- /p' "$log"; else tail -n 70 "$log"; fi >&3
   rm -rf --one-file-system "$work"
+  [ "${#cgroups[@]}" -eq 0 ] || find "${cgroups[@]}" -depth -type d -delete || true
 }
 trap finish EXIT
 
@@ -33,7 +35,7 @@ case "$format" in
     ;;
   git)
     # A build needs the JDK, so it runs outside the container.
-    git clone --depth 1 "file://$checkout" "$work/clone"
+    git clone --quiet --depth 1 "file://$checkout" "$work/clone"
     commit=$(git -C "$work/clone" rev-parse --short=8 HEAD)
     "$work/clone/stardust" install --prefix "$work/root/opt/my tools"
     rm -rf "$work/clone"
@@ -54,9 +56,19 @@ RuntimeMaxSec=1200
 StandardOutput=append:/input/log
 UNIT
 # Workers confine themselves with Landlock and seccomp, and nspawn's default list lacks those calls.
-options=(--register=no --keep-unit --private-network --link-journal=no --resolv-conf=off --console=read-only
+options=(--register=no --private-network --link-journal=no --resolv-conf=off --console=read-only
   --machine="stardust-$$" --bind="$log:/input/log"
   --system-call-filter='landlock_create_ruleset landlock_add_rule landlock_restrict_self seccomp')
 [[ ! -e /dev/kvm || ${STARDUST_HYPERVISOR:-} == qemu ]] || options+=(--bind=/dev/kvm)
-systemd-nspawn --quiet --directory="$work/root" "${options[@]}" --boot -- --unit=walk.service --show-status=no
+if [ ! -d /run/systemd/system ]; then
+  # No systemd creates a scope here, and two containers must not manage the same cgroups.
+  options+=(--keep-unit)
+  for hierarchy in /sys/fs/cgroup{,/systemd,/unified}; do
+    [ ! -e "$hierarchy/cgroup.procs" ] || cgroups+=("$hierarchy/${work##*/}")
+  done
+fi
+(
+  for cgroup in "${cgroups[@]}"; do mkdir "$cgroup" && echo "$BASHPID" >"$cgroup/cgroup.procs"; done
+  exec systemd-nspawn --quiet --directory="$work/root" "${options[@]}" --boot -- --unit=walk.service --show-status=no
+)
 grep -qx 'walk finished' "$log"

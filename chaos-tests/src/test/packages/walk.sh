@@ -12,7 +12,7 @@ export PATH=$prefix/bin:$PATH
 ok() { echo "ok: $1 (after $SECONDS s)"; }
 as() { setpriv --reuid="$1" --regid="$1" --init-groups env -C "/home/$1" HOME="/home/$1" "${@:2}"; }
 member() { as alice stardust "$@"; }
-not() { ! "$@"; }
+not() { if "$@"; then return 1; fi; }
 
 prints() { # text, command...
   local output
