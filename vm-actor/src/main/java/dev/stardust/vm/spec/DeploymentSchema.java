@@ -46,10 +46,7 @@ public final class DeploymentSchema {
             second.fieldsByPath.get(path).properties().forEach(field -> {
                 JsonNode first = fields.putIfAbsent(field.getKey(), field.getValue());
                 if (first != null && !first.path("type").equals(field.getValue().path("type"))) {
-                    fields.putObject(field.getKey())
-                            .putArray("oneOf")
-                            .add(first)
-                            .add(field.getValue());
+                    fields.set(field.getKey(), either(first, field.getValue()));
                 }
             });
             ObjectNode schema = type("object").put("additionalProperties", false);
@@ -64,6 +61,16 @@ public final class DeploymentSchema {
             }
         });
         return schemas;
+    }
+
+    private static ObjectNode either(JsonNode first, JsonNode second) {
+        ObjectNode schema = JsonNodeFactory.instance.objectNode();
+        if (second.has("items")) {
+            // OpenAPI Generator writes invalid Java for a oneOf with an array, so the type stays open.
+            return schema.put("description", first.path("description").asText() + ", or a list of strings");
+        }
+        schema.putArray("oneOf").add(first).add(second);
+        return schema;
     }
 
     private static DeploymentSchema probe(boolean alternative) {
