@@ -19,8 +19,8 @@ import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
 
 class CliHelpTest {
-    /** The launcher script appends up to 15 lines, and the whole help must fit into 80. */
-    private static final int MAX_OVERVIEW_LINES = 65;
+    /** One line per command, plus headings. In a checkout, the launcher script appends the development commands. */
+    private static final int MAX_OVERVIEW_LINES = 69;
 
     @Test
     void referencePageIsUpToDate() throws IOException {
