@@ -13,7 +13,7 @@ parse_install_options() {
   --service     Also set up and start the systemd service. Needs root.
   --remove      Remove the installation and its service. The data is kept."
   prefix=/usr/local service='' remove=''
-  [ "$EUID" -eq 0 ] || prefix=$HOME/.local
+  [ "$EUID" -eq 0 ] || prefix=~/.local
   while [ $# -gt 0 ]; do
     case "$1" in
       --prefix)
@@ -35,7 +35,8 @@ parse_install_options() {
     fi
     shift
   done
-  prefix=$(readlink -m -- "${prefix/#\~\//$HOME/}")
+  [[ $prefix != \~/* ]] || prefix=~/${prefix:2} # Shells do not expand --prefix=~/DIR.
+  prefix=$(readlink -m -- "$prefix")
   check_prefix
   [ -z "$service" ] || check_service
 }
