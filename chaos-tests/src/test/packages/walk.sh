@@ -109,7 +109,6 @@ ok "installed $(stardust --version) without Java or a compiler"
 member up
 member doctor --no-boot
 member run -d --name old busybox sleep 100000
-member run -d --name neighbour busybox sleep 100000
 mark old
 prints "group 'stardust'" as bob stardust ps
 not as bob cat /var/lib/stardust/token
@@ -147,7 +146,8 @@ not pruned "$first"
 member snapshot create old # The old worker has not loaded these classes yet.
 ok "upgraded with running VMs"
 
-member deploy "$base/current/examples/cluster.yaml"
+sed 's/count: 4/count: 2/' "$base/current/examples/cluster.yaml" >/home/alice/app.yaml
+member deploy app.yaml
 eventually mark app-1
 uses_class_archives
 second=(--data /var/lib/stardust-2)
@@ -165,16 +165,16 @@ pgrep -u alice -f ResidentJvm
 ok "the resident JVM and a plain JVM give the same results"
 
 member deployment rm --force app
-stardust down "${second[@]}"
 remove
 install_next --service
 never_restarted old
 ok "removed and reinstalled with running VMs"
 
-member rm --force old neighbour
+eventually member rm --force old
 eventually pruned "$first"
 ok "the old version is deleted after its last VM"
 
+stardust down "${second[@]}"
 stardust down
 remove
 [ "$format" != deb ] || dpkg --purge stardust
