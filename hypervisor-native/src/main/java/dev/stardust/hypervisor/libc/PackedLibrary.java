@@ -21,6 +21,9 @@ public final class PackedLibrary {
         Path folder = Files.createTempDirectory("stardust-library-");
         Path file = folder.resolve(Path.of(resource).getFileName());
         try (InputStream in = functions.getResourceAsStream(resource)) {
+            if (in == null) {
+                throw new IOException("cannot read " + resource + " from Stardust's jars. If they were replaced while this process ran, restart the node or the VM");
+            }
             Files.copy(in, file);
             T library = LibraryLoader.create(functions).load(file.toString());
             firstCall.accept(library);
