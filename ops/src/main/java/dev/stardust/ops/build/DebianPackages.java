@@ -75,7 +75,9 @@ public final class DebianPackages {
         // Container images disable apt's index cache, which makes each query take seconds. apt refreshes this one as
         // needed.
         Path index = Files.createDirectories(BuildCache.folder()).resolve("apt-index.bin");
-        List<String> query = List.of("apt-cache", "-o", "Dir::Cache::pkgcache=" + index, question, name);
+        // apt would also refresh the system's source cache, which only root can write.
+        List<String> query = List.of(
+                "apt-cache", "-o", "Dir::Cache::pkgcache=" + index, "-o", "Dir::Cache::srcpkgcache=", question, name);
         String purpose = "to find the package " + name;
         Optional<String> answer = first(pattern, Tool.run(APT, purpose, query));
         if (answer.isEmpty() && !updated && ProcessUser.isRoot()) {
