@@ -44,7 +44,7 @@ final class ResidentJvm {
         new SecureRandom().nextBytes(secret);
     }
 
-    /** @param args the path of the socket, in a directory that only this user can enter */
+    /** Listens on the socket {@code args[0]}, whose directory only this user may enter. */
     public static void main(String[] args) throws IOException {
         Main.configureParser();
         ResidentJvm jvm = new ResidentJvm(Path.of(args[0]));

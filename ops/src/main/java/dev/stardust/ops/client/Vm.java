@@ -9,7 +9,7 @@ import java.util.Map;
  * @param reason why the VM is in this state, or empty
  * @param host the name of its host
  * @param ready whether its guest agent responds
- * @param health {@code starting}, {@code healthy} or {@code unhealthy}; empty without a health check
+ * @param health "starting", "healthy" or "unhealthy"; empty without a health check
  * @param exitCode the exit code of its main command, or null if that is unknown
  * @param deployment the name of its deployment, or empty
  */
