@@ -30,12 +30,13 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests TLS and failures against a server with scripted handlers. PortableApiTest uses real nodes. */
 class StardustClientTest {
-    private static final Authority AUTHORITY = Authority.make("test", Instant.now());
+    private static Authority issuer;
     private static ApiServer server;
     private static String address;
 
     @BeforeAll
     static void start() {
+        issuer = Authority.make("test", Instant.now());
         Routes routes = new Routes()
                 .on(
                         Vms.GET,
@@ -43,7 +44,7 @@ class StardustClientTest {
                                 Map.of("name", "web", "state", call.word("vm"), "reason", "kernel panic"),
                                 Vms.Details.class)))
                 .on(Vms.MIGRATE, call -> new CompletableFuture<>());
-        SSLContext tls = new Credentials(AUTHORITY, "node.invalid", Instant::now).context();
+        SSLContext tls = new Credentials(issuer, "node.invalid", Instant::now).context();
         server = new ApiServer(routes, new Door() {
             @Override
             public String token() {
@@ -75,7 +76,7 @@ class StardustClientTest {
     void trustsOnlyTheCertificateNextToTheToken(@TempDir Path directory) throws IOException {
         Path token = Files.writeString(directory.resolve("token"), "secret\n");
         fails(Code.USAGE, "authority.pem", () -> StardustClient.of("https://" + address, token));
-        Path authority = Files.writeString(directory.resolve("authority.pem"), AUTHORITY.publicText());
+        Path authority = Files.writeString(directory.resolve("authority.pem"), issuer.publicText());
         assertEquals(
                 Vm.State.RUNNING,
                 StardustClient.of("https://" + address, token).vm("running").state());
