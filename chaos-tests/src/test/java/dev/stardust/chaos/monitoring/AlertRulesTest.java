@@ -1,18 +1,20 @@
 package dev.stardust.chaos.monitoring;
 
-import dev.stardust.chaos.Cli;
-import java.util.stream.Collectors;
-import dev.stardust.chaos.External;
-import java.nio.file.Files;
-import java.io.IOException;
-import java.util.List;
-import java.util.regex.MatchResult;
-import java.nio.file.Path;
-import java.util.regex.Pattern;
-import java.util.Set;
-import org.junit.jupiter.api.Test;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+
 /** Tests the alert rules with promtool. */
 class AlertRulesTest {
     private static final Path RULES = Prometheus.EXAMPLES.resolve("alerts.yml");
@@ -32,6 +34,10 @@ class AlertRulesTest {
     }
 
     private static Set<String> alertsIn(Path file) throws IOException {
-        return Pattern.compile("Stardust[A-Z]\\w+").matcher(Files.readString(file)).results().map(MatchResult::group).collect(Collectors.toSet());
+        return Pattern.compile("Stardust[A-Z]\\w+")
+                .matcher(Files.readString(file))
+                .results()
+                .map(MatchResult::group)
+                .collect(Collectors.toSet());
     }
 }

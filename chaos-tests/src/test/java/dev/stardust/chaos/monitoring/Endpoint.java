@@ -1,13 +1,13 @@
 package dev.stardust.chaos.monitoring;
 
-import java.util.concurrent.locks.LockSupport;
-import java.time.Duration;
 import dev.stardust.chaos.Operator;
 import dev.stardust.ops.local.Polling;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.time.Duration;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.DoublePredicate;
 
 /**
@@ -16,42 +16,61 @@ import java.util.function.DoublePredicate;
  * @param token the bearer token to send, or null
  */
 record Endpoint(int port, String token) {
-    private static final HttpClient HTTP = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+    private static final HttpClient HTTP =
+            HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
 
-/** Ten scrapes a second would use more CPU time than the rest of a test. */
-private static final Duration RETRY_DELAY = Duration.ofMillis(500);
+    /** Ten scrapes a second would use more CPU time than the rest of a test. */
+    private static final Duration RETRY_DELAY = Duration.ofMillis(500);
 
     HttpResponse<String> send(String method, String path) {
         HttpRequest.Builder request = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + path))
-                .method(method, HttpRequest.BodyPublishers.noBody()).timeout(Duration.ofSeconds(30));
-        if (token != null) { request.header("Authorization", "Bearer " + token); }
-        return HTTP.sendAsync(request.build(), HttpResponse.BodyHandlers.ofString()).join();
+                .method(method, HttpRequest.BodyPublishers.noBody())
+                .timeout(Duration.ofSeconds(30));
+        if (token != null) {
+            request.header("Authorization", "Bearer " + token);
+        }
+        return HTTP.sendAsync(request.build(), HttpResponse.BodyHandlers.ofString())
+                .join();
     }
 
-    int status(String path) { return send("GET", path).statusCode(); }
+    int status(String path) {
+        return send("GET", path).statusCode();
+    }
 
     String get(String path) {
         HttpResponse<String> response = send("GET", path);
-        if (response.statusCode() != 200) { throw new IllegalStateException(path + ": " + response.statusCode() + " " + response.body()); }
+        if (response.statusCode() != 200) {
+            throw new IllegalStateException(path + ": " + response.statusCode() + " " + response.body());
+        }
         return response.body();
     }
 
     /** Returns a series, written without "stardust_" and with single quotes, or NaN if the node does not have it. */
     double value(String series) {
         String prefix = "stardust_" + series.replace('\'', '"') + " ";
-        return get("/metrics").lines().filter(line -> line.startsWith(prefix))
-                .mapToDouble(line -> Double.parseDouble(line.substring(prefix.length()))).findFirst().orElse(Double.NaN);
+        return get("/metrics")
+                .lines()
+                .filter(line -> line.startsWith(prefix))
+                .mapToDouble(line -> Double.parseDouble(line.substring(prefix.length())))
+                .findFirst()
+                .orElse(Double.NaN);
     }
 
-    void await(String series, double expected) { await(series, value -> Double.compare(value, expected) == 0); }
+    void await(String series, double expected) {
+        await(series, value -> Double.compare(value, expected) == 0);
+    }
 
-    void awaitAbove(String series, double limit) { await(series, value -> value > limit); }
+    void awaitAbove(String series, double limit) {
+        await(series, value -> value > limit);
+    }
 
     private void await(String series, DoublePredicate expected) {
         Polling.await(series + " has the expected value", Operator.LIMIT_MS, () -> {
             double value = value(series);
             if (!expected.test(value)) {
-LockSupport.parkNanos(RETRY_DELAY.toNanos()); throw new IllegalStateException("it is " + value); }
+                LockSupport.parkNanos(RETRY_DELAY.toNanos());
+                throw new IllegalStateException("it is " + value);
+            }
             return true;
         });
     }

@@ -1,24 +1,25 @@
 package dev.stardust.chaos.monitoring;
 
-import org.junit.jupiter.api.io.CleanupMode;
-import java.nio.file.DirectoryStream;
-import java.nio.file.Files;
-import java.io.IOException;
-import java.util.List;
-import dev.stardust.ops.demo.LocalCluster;
-import java.util.Map;
-import dev.stardust.chaos.Operator;
-import java.nio.file.Path;
-import dev.stardust.ops.local.Polling;
-import java.io.RandomAccessFile;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
-import dev.stardust.chaos.fault.TestCluster;
-import org.junit.jupiter.api.Timeout;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+
+import dev.stardust.chaos.Operator;
+import dev.stardust.chaos.fault.TestCluster;
+import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.local.Polling;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Checks that the metrics show damaged chunks, the death of a host, and a restart without a quorum. */
 @Tag("soak")
@@ -31,7 +32,9 @@ class MonitoringFaultTest {
         try (TestCluster cluster = TestCluster.start(directory, 3, 19)) {
             Operator operator = new Operator(cluster.nodes(), cluster.members().get(0));
             String token = operator.out("cluster metrics-token").strip();
-            List<Endpoint> nodes = cluster.members().stream().map(node -> new Endpoint(node.portBase(), token)).toList();
+            List<Endpoint> nodes = cluster.members().stream()
+                    .map(node -> new Endpoint(node.portBase(), token))
+                    .toList();
             checkDeadHost(cluster, operator, nodes);
             checkDamagedChunks(cluster, nodes.get(1));
             checkRestartWithoutQuorum(cluster, nodes.get(0));
@@ -42,7 +45,10 @@ class MonitoringFaultTest {
         Endpoint first = nodes.get(0);
         Member victim = cluster.members().get(2);
         cluster.api().post("/nodes/node-3/labels", Map.of("labels", Map.of("rack", "c")));
-        operator.with("deploy", "{name: kept, vms: [{name: kept, memory: 32MiB, restart: always, rebalance: false, placement: {prefer: {rack: c}}, args: rate_mibs=0}]}").ok();
+        operator.with(
+                        "deploy",
+                        "{name: kept, vms: [{name: kept, memory: 32MiB, restart: always, rebalance: false, placement: {prefer: {rack: c}}, args: rate_mibs=0}]}")
+                .ok();
         cluster.run("pinned", victim, 32, GUEST);
         operator.awaitFailoverReady("kept");
         operator.out("cluster set collect-after 1");
@@ -70,13 +76,15 @@ class MonitoringFaultTest {
     }
 
     private static void awaitAny(List<Endpoint> nodes, String series) {
-        Polling.await(series + " is positive on a node", Operator.LIMIT_MS, () -> nodes.stream().anyMatch(node -> node.value(series) > 0));
+        Polling.await(series + " is positive on a node", Operator.LIMIT_MS, () -> nodes.stream()
+                .anyMatch(node -> node.value(series) > 0));
     }
 
     private static void checkDamagedChunks(TestCluster cluster, Endpoint second) throws IOException {
         Member host = cluster.members().get(1);
         second.await("store_damaged_chunks_total", 0);
-        try (DirectoryStream<Path> segments = Files.newDirectoryStream(host.data().resolve("segments"), "*.seg")) {
+        try (DirectoryStream<Path> segments =
+                Files.newDirectoryStream(host.data().resolve("segments"), "*.seg")) {
             for (Path segment : segments) {
                 try (RandomAccessFile file = new RandomAccessFile(segment.toFile(), "rw")) {
                     file.seek(file.length() / 2);

@@ -1,32 +1,33 @@
 package dev.stardust.chaos.monitoring;
 
-import org.junit.jupiter.api.io.CleanupMode;
-import dev.stardust.chaos.Cli;
-import java.util.stream.Collectors;
-import dev.stardust.chaos.External;
-import java.nio.file.Files;
-import dev.stardust.ops.demo.GuestLog;
-import java.io.IOException;
-import dev.stardust.vm.catalog.Json;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import com.fasterxml.jackson.databind.JsonNode;
-import java.util.List;
-import dev.stardust.ops.demo.LocalCluster;
-import java.util.Map;
+import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
-import java.nio.file.Path;
-import java.util.regex.Pattern;
+import dev.stardust.ops.demo.GuestLog;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.local.Polling;
+import dev.stardust.vm.catalog.Json;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
-import org.junit.jupiter.api.io.TempDir;
+import java.util.TreeSet;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import java.util.TreeSet;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertNotEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Follows two nodes with TLS from standby to the loss of their quorum, while Prometheus scrapes them. */
 @Timeout(600)
@@ -92,7 +93,8 @@ class MonitoringTest {
     }
 
     private void checkAccess() throws IOException {
-        Endpoint admin = new Endpoint(first.port(), Files.readString(operator.nodes().tokenFile()).strip());
+        Endpoint admin = new Endpoint(
+                first.port(), Files.readString(operator.nodes().tokenFile()).strip());
         assertEquals(200, admin.status("/metrics"));
         assertEquals(401, anonymous.status("/metrics"));
         assertEquals(401, new Endpoint(first.port(), "wrong").status("/metrics"));
@@ -111,7 +113,9 @@ class MonitoringTest {
         nodes.client(operator.at()).post("/cluster/init?secure=true", Map.of());
         first.await("raft_is_leader", 1);
         first.await("cluster_hosts{state='alive'}", 1);
-        operator.at("node-2").out("cluster join 127.0.0.1:" + first.port() + " --token " + operator.out("cluster token").strip());
+        operator.at("node-2")
+                .out("cluster join 127.0.0.1:" + first.port() + " --token "
+                        + operator.out("cluster token").strip());
         first.await("cluster_hosts{state='alive'}", 2);
         first.await("raft_voters", 2);
         first.awaitAbove("raft_applied_index", first.value("raft_applied_index"));
@@ -134,8 +138,18 @@ class MonitoringTest {
 
     private void checkVmAndSnapshots() throws Exception {
         first.await("host_memory_reserved_bytes", 0);
-        Cli.of(operator.nodes(), operator.at()).run("run", "--name=watched", "--host=node-1", "--memory=32MiB", "--args=fill_mib=8 ws_mib=1 random_pct=100 rate_mibs=0").ok();
-        Polling.await("the guest has filled its memory", Operator.LIMIT_MS, () -> GuestLog.read(operator.at().serialLog("watched")).last().isPresent());
+        Cli.of(operator.nodes(), operator.at())
+                .run(
+                        "run",
+                        "--name=watched",
+                        "--host=node-1",
+                        "--memory=32MiB",
+                        "--args=fill_mib=8 ws_mib=1 random_pct=100 rate_mibs=0")
+                .ok();
+        Polling.await(
+                "the guest has filled its memory",
+                Operator.LIMIT_MS,
+                () -> GuestLog.read(operator.at().serialLog("watched")).last().isPresent());
         first.await("vms{state='running'}", 1);
         second.await("vms{state='running'}", 0);
         first.awaitAbove("host_memory_reserved_bytes", 32 << 20);
@@ -145,7 +159,10 @@ class MonitoringTest {
     }
 
     private void checkMigrations() throws Exception {
-        assertNotEquals(0, operator.type("migrate watched --to node-2 --bandwidth 1MiB/s --timeout 1s").code());
+        assertNotEquals(
+                0,
+                operator.type("migrate watched --to node-2 --bandwidth 1MiB/s --timeout 1s")
+                        .code());
         first.await("migration_duration_seconds_count{outcome='failure'}", 1);
         first.await("api_job_duration_seconds_count{outcome='failure'}", 1);
         operator.out("migrate watched --to node-2");
@@ -155,7 +172,9 @@ class MonitoringTest {
         first.await("vms{state='running'}", 0);
         second.await("vms{state='running'}", 1);
 
-        ProcessHandle.of(Long.parseLong(operator.of("watched", "workerPid"))).orElseThrow().destroyForcibly();
+        ProcessHandle.of(Long.parseLong(operator.of("watched", "workerPid")))
+                .orElseThrow()
+                .destroyForcibly();
         second.await("vms{state='failed'}", 1);
         second.await("vm_failures_total", 1);
     }
@@ -164,20 +183,26 @@ class MonitoringTest {
         String text = first.get("/metrics");
         assertFalse(text.contains("watched"), "VM names must not become labels");
         Path file = Files.writeString(directory.resolve("metrics.txt"), text);
-        External.run(60, List.of("sh", "-c", "\"$0\" check metrics < \"$1\"", Prometheus.program("promtool"), file.toString()));
+        External.run(
+                60,
+                List.of("sh", "-c", "\"$0\" check metrics < \"$1\"", Prometheus.program("promtool"), file.toString()));
         Set<String> exported = matches("# TYPE stardust_(\\w+)(?<!_max) ", text + "# TYPE " + HOST_DEAD + " ");
-        assertEquals(exported, matches("\\| `stardust_(\\w+)`", Files.readString(Cli.home().resolve("docs/reference/metrics.md"))));
+        assertEquals(
+                exported,
+                matches("\\| `stardust_(\\w+)`", Files.readString(Cli.home().resolve("docs/reference/metrics.md"))));
     }
 
     private static void checkQueries(Prometheus prometheus) throws IOException {
         String dashboard = Files.readString(Prometheus.EXAMPLES.resolve("dashboard.json"));
         List<String> queries = Json.read(dashboard, JsonNode.class).findValuesAsText("expr");
         assertFalse(queries.isEmpty());
-        queries.forEach(query -> prometheus.awaitData(query.replace("$job", "stardust").replace("$__rate_interval", "10m")));
+        queries.forEach(
+                query -> prometheus.awaitData(query.replace("$job", "stardust").replace("$__rate_interval", "10m")));
         matches("label_values\\((\\w+)", dashboard).forEach(prometheus::awaitData);
 
         // The tests of promtool invent their input, so they would not notice a misspelled metric.
-        Set<String> selectors = matches("(stardust_\\w+(?:\\{(?!status)[^}]*})?)", Files.readString(Prometheus.EXAMPLES.resolve("alerts.yml")));
+        Set<String> selectors = matches(
+                "(stardust_\\w+(?:\\{(?!status)[^}]*})?)", Files.readString(Prometheus.EXAMPLES.resolve("alerts.yml")));
         selectors.remove(HOST_DEAD);
         selectors.forEach(prometheus::awaitData);
     }
@@ -193,7 +218,11 @@ class MonitoringTest {
     }
 
     private static Set<String> matches(String pattern, String text) {
-        Set<String> found = Pattern.compile(pattern).matcher(text).results().map(match -> match.group(1)).collect(Collectors.toCollection(TreeSet::new));
+        Set<String> found = Pattern.compile(pattern)
+                .matcher(text)
+                .results()
+                .map(match -> match.group(1))
+                .collect(Collectors.toCollection(TreeSet::new));
         assertFalse(found.isEmpty(), pattern);
         return found;
     }

@@ -1,21 +1,20 @@
 package dev.stardust.chaos.monitoring;
 
-import dev.stardust.chaos.Cli;
-import dev.stardust.ops.build.DebianPackages;
-import dev.stardust.chaos.External;
-import java.nio.file.Files;
-import java.io.IOException;
-import dev.stardust.vm.catalog.Json;
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.chaos.lab.LabCache;
-import java.util.List;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
-import java.nio.file.Path;
+import dev.stardust.chaos.lab.LabCache;
+import dev.stardust.ops.build.DebianPackages;
+import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.local.Polling;
-import java.nio.charset.StandardCharsets;
+import dev.stardust.vm.catalog.Json;
+import java.io.IOException;
 import java.net.URLEncoder;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
 
 /** Debian's Prometheus. Its package is only unpacked, because installing it would start a service. */
 final class Prometheus implements AutoCloseable {
@@ -27,30 +26,50 @@ final class Prometheus implements AutoCloseable {
     /** Scrapes the nodes with the example configuration. The cluster's directory must contain authority.pem. */
     Prometheus(LocalCluster nodes, String token) throws IOException {
         Path directory = nodes.folder();
-        List<String> targets = nodes.members().stream().map(node -> "'127.0.0.1:" + node.portBase() + "'").toList();
+        List<String> targets = nodes.members().stream()
+                .map(node -> "'127.0.0.1:" + node.portBase() + "'")
+                .toList();
         String example = Files.readString(EXAMPLES.resolve("prometheus.yml"));
-        Path config = Files.writeString(directory.resolve("prometheus.yml"), example.replace("15s", "2s").replaceAll("targets:.*", "targets: " + targets));
+        Path config = Files.writeString(
+                directory.resolve("prometheus.yml"),
+                example.replace("15s", "2s").replaceAll("targets:.*", "targets: " + targets));
         Files.copy(EXAMPLES.resolve("alerts.yml"), directory.resolve("alerts.yml"));
         Files.writeString(directory.resolve("stardust.token"), token);
         api = new Endpoint(LocalCluster.freePortBase(1), null);
-        process = new ProcessBuilder("setpriv", "--pdeathsig", "KILL", program("prometheus"), "--config.file=" + config,
-                "--storage.tsdb.path=" + directory.resolve("tsdb"), "--web.listen-address=127.0.0.1:" + api.port())
-                .redirectErrorStream(true).redirectOutput(directory.resolve("prometheus.log").toFile()).start();
+        process = new ProcessBuilder(
+                        "setpriv",
+                        "--pdeathsig",
+                        "KILL",
+                        program("prometheus"),
+                        "--config.file=" + config,
+                        "--storage.tsdb.path=" + directory.resolve("tsdb"),
+                        "--web.listen-address=127.0.0.1:" + api.port())
+                .redirectErrorStream(true)
+                .redirectOutput(directory.resolve("prometheus.log").toFile())
+                .start();
     }
 
     static String program(String name) throws IOException {
         DebianPackages packages = new DebianPackages();
         String version = packages.newestVersion("prometheus");
-        return LabCache.ofUser().get("prometheus_" + version, path -> packages.unpack("prometheus", version, path)).resolve("usr/bin/" + name).toString();
+        return LabCache.ofUser()
+                .get("prometheus_" + version, path -> packages.unpack("prometheus", version, path))
+                .resolve("usr/bin/" + name)
+                .toString();
     }
 
     /** Waits until a query returns a number. The quantile of an empty histogram, NaN, does not count. */
     void awaitData(String query) {
         String path = "/api/v1/query?query=" + URLEncoder.encode(query, StandardCharsets.UTF_8);
-        Polling.await(query + " returns data", Operator.LIMIT_MS, () -> Json.read(api.get(path), JsonNode.class).findValues("value").stream()
-                .anyMatch(sample -> !sample.get(1).asText().equals("NaN")));
+        Polling.await(
+                query + " returns data",
+                Operator.LIMIT_MS,
+                () -> Json.read(api.get(path), JsonNode.class).findValues("value").stream()
+                        .anyMatch(sample -> !sample.get(1).asText().equals("NaN")));
     }
 
     @Override
-    public void close() { External.kill(process); }
+    public void close() {
+        External.kill(process);
+    }
 }

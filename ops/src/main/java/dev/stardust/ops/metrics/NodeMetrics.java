@@ -71,7 +71,7 @@ public final class NodeMetrics implements Monitoring, Measurements.Listener {
 
     private void node(Samples out) {
         // Micrometer strips "_info" from a gauge, but exports ".info" with that suffix.
-out.add("node.info", "The name of this node's host.", 1, "host", name);
+        out.add("node.info", "The name of this node's host.", 1, "host", name);
         NodeState now = state();
         for (NodeState state : NodeState.values()) {
             out.flag("node_state", "1 for the state that this node is in.", state == now, "state", state.label());

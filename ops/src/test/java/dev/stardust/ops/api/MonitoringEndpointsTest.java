@@ -1,22 +1,23 @@
 package dev.stardust.ops.api;
 
-import org.junit.jupiter.api.BeforeEach;
-import java.io.IOException;
-import dev.stardust.ops.member.Identity;
-import java.util.stream.IntStream;
-import io.javalin.Javalin;
-import dev.stardust.cluster.metrics.Measurements;
-import dev.stardust.ops.metrics.NodeMetrics;
-import java.util.Optional;
-import java.nio.file.Path;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.cluster.metrics.Measurements;
+import dev.stardust.ops.member.Identity;
+import dev.stardust.ops.metrics.NodeMetrics;
+import io.javalin.Javalin;
+import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class MonitoringEndpointsTest {
     private NodeMetrics metrics;
@@ -41,7 +42,9 @@ class MonitoringEndpointsTest {
             assertEquals(403, status(server, "/metrics"));
             assertEquals(200, status(server, "/healthz"));
             assertEquals(503, status(server, "/readyz"));
-        } finally { server.stop(); }
+        } finally {
+            server.stop();
+        }
     }
 
     @Test
@@ -53,7 +56,10 @@ class MonitoringEndpointsTest {
 
     private static int status(Javalin server, String path) throws Exception {
         HttpRequest request = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + server.port() + path))
-                .header("Authorization", "Bearer " + MetricsToken.of("secret")).build();
-        return HttpClient.newHttpClient().send(request, HttpResponse.BodyHandlers.discarding()).statusCode();
+                .header("Authorization", "Bearer " + MetricsToken.of("secret"))
+                .build();
+        return HttpClient.newHttpClient()
+                .send(request, HttpResponse.BodyHandlers.discarding())
+                .statusCode();
     }
 }

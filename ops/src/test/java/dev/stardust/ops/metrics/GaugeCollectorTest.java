@@ -1,20 +1,23 @@
 package dev.stardust.ops.metrics;
 
-import java.util.ArrayList;
-import java.util.stream.Collectors;
-import java.util.concurrent.CompletableFuture;
-import java.time.Duration;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
 import dev.stardust.vm.actor.GuestView;
+import dev.stardust.vm.actor.VmView;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
-import dev.stardust.vm.actor.VmView;
-import static org.junit.jupiter.api.Assertions.assertEquals;
+
 class GaugeCollectorTest {
     private static final Duration LONG = Duration.ofMinutes(1);
 
     private static Map<String, Double> values(CompletableFuture<Samples> samples) {
-        return samples.join().all().stream().collect(Collectors.toMap(Samples.Sample::name, Samples.Sample::value, Double::sum));
+        return samples.join().all().stream()
+                .collect(Collectors.toMap(Samples.Sample::name, Samples.Sample::value, Double::sum));
     }
 
     @Test
@@ -42,7 +45,9 @@ class GaugeCollectorTest {
     void onlyRunningVmsCountAsUnhealthy() {
         List<VmView> vms = List.of(vm("running", "unhealthy"), vm("running", "healthy"), vm("stopped", "unhealthy"));
         GaugeCollector collector = new GaugeCollector("vms", out -> MemberGauges.vms(vms, out));
-        assertEquals(Map.of("collector_success", 1.0, "vms", 3.0, "vms_unhealthy", 1.0), values(collector.collect(Runnable::run, LONG)));
+        assertEquals(
+                Map.of("collector_success", 1.0, "vms", 3.0, "vms_unhealthy", 1.0),
+                values(collector.collect(Runnable::run, LONG)));
     }
 
     private static VmView vm(String state, String health) {
