@@ -1,5 +1,6 @@
 import dev.stardust.ops.client.ExecResult;
 import dev.stardust.ops.client.StardustClient;
+import dev.stardust.ops.client.StardustException;
 import dev.stardust.ops.client.VmConfig;
 import java.time.Duration;
 import java.util.List;
@@ -42,19 +43,19 @@ public final class ClonePerTest {
 
     /** The snapshot includes the memory, so the web server is already running in each clone. */
     private String prepare() {
-        stardust.run(VmConfig.named(job).image("busybox").command("sleep", "86400"));
         try {
+            stardust.run(VmConfig.named(job).image("busybox").command("sleep", "86400"));
             stardust.awaitReady(job);
             stardust.exec(job, "sh", "-c", PREPARE).requireSuccess();
             return stardust.snapshot(job, job + "-prepared").name();
         } finally {
-            stardust.remove(job);
+            remove(job);
         }
     }
 
     private boolean test(String snapshot, String vm, String script) {
-        stardust.clone(snapshot, vm);
         try {
+            stardust.clone(snapshot, vm);
             stardust.awaitReady(vm);
             ExecResult result = stardust.exec(vm, "sh", "-c", script);
             boolean passed = result.exitCode() == 0;
@@ -64,7 +65,18 @@ public final class ClonePerTest {
             }
             return passed;
         } finally {
+            remove(vm);
+        }
+    }
+
+    /** A start that has failed or timed out may have left a VM. */
+    private void remove(String vm) {
+        try {
             stardust.remove(vm);
+        } catch (StardustException e) {
+            if (e.code() != StardustException.Code.NOT_FOUND) {
+                throw e;
+            }
         }
     }
 }

@@ -24,6 +24,7 @@ groups:
         expr: |
           max by (job) (stardust_node_state{state="ready"}) == 0
           and max by (job) (stardust_node_state{state=~"no_quorum|starting"}) == 1
+          or max by (job) (up{job=~"stardust.*"}) == 0
         for: 1m
         labels:
           severity: critical

@@ -14,6 +14,9 @@ tests:
       - eval_time: 12m
         expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustNodeUnreachable",alertstate="firing"})
         exp_samples: [{labels: '{instance="a",severity="warning"}', value: 1}]
+      - eval_time: 12m # It was the only node.
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustNoQuorum",alertstate="firing"})
+        exp_samples: [{labels: '{severity="critical"}', value: 1}]
       - {eval_time: 70m, expr: *NodeUnreachable}
 
   - name: StardustNodeNotReady

@@ -96,7 +96,7 @@ class PortableApiTest {
                         .replace("FILE", file)
                         .replace("UPLOAD", upload));
         for (String path : api.uncheckedReads()) {
-            // The other tests of this class cover these routes.
+            // The other tests and soak tests of this class cover these routes.
             if (!path.matches(".*/(stream|drain)|/vms/.*/memory.*")) {
                 api.ok("GET " + path.replaceAll("\\{\\w+}", "api"));
             }
@@ -251,8 +251,8 @@ class PortableApiTest {
                     StardustException.Code.REFUSED,
                     assertThrows(StardustException.class, () -> client.exec("java", "no-such-program"))
                             .code());
-            assertThrows(StardustException.class, () -> client.withTimeout(Duration.ofSeconds(1))
-                    .exec("java", "tail", "-f", "/dev/null"));
+            assertEquals(StardustException.Code.TIMEOUT, assertThrows(StardustException.class, () -> client.withTimeout(Duration.ofSeconds(5)).exec("java", "sh", "-c", ": >/started; exec tail -f /dev/null")).code());
+client.exec("java", "test", "-e", "/started").requireSuccess();
             LocalCluster.await(
                     "the command is killed",
                     30_000,

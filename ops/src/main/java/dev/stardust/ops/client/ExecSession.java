@@ -32,6 +32,10 @@ final class ExecSession {
     }
 
     ExecResult run(List<String> command, byte[] input) {
+try { begin(command, input); return collect(); } catch (StardustException e) { kill(e); throw e; } finally { closed = true; }
+}
+
+private void begin(List<String> command, byte[] input) {
         Output begun = post("", Map.of("session", id, "command", command, "stdin", input.length > 0), deadline);
         if (begun.ended()) {
             throw new StardustException(Code.REFUSED, begun.error());
@@ -42,14 +46,7 @@ final class ExecSession {
             sender.setDaemon(true);
             sender.start();
         }
-        try {
-            return collect();
-        } catch (StardustException e) {
-            kill(e);
-            throw e;
-        } finally {
-            closed = true;
-        }
+        
     }
 
     private void send(byte[] input) {

@@ -1,5 +1,7 @@
 package dev.stardust.ops.client;
 
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -103,16 +105,15 @@ final class Transport {
             http.connect();
             try {
                 if (bytes != null) {
-                    try (OutputStream out = http.getOutputStream()) {
-                        out.write(bytes);
-                    }
+                    write(http, bytes, deadline);
                 }
                 return response(http);
             } catch (SocketTimeoutException e) {
                 throw deadline.expired();
             }
         } catch (IOException e) {
-            String remedy = e instanceof SSLException
+            var unused = deadline.remainingMs(); // Throws if the deadline caused the failure.
+String remedy = e instanceof SSLException
                     ? "check that the node uses TLS, and that the CA certificate is from its cluster"
                     : "check the address, and that the node is running";
             throw new StardustException(
@@ -122,7 +123,14 @@ final class Transport {
         }
     }
 
-    /** Starts a job and returns its result. */
+    /** A socket has no timeout for writes, so the deadline closes the connection. */
+private static void write(HttpURLConnection http, byte[] bytes, Deadline deadline) throws IOException {
+CompletableFuture<Void> written = new CompletableFuture<>();
+var unused = written.orTimeout(deadline.remainingMs() + 1L, TimeUnit.MILLISECONDS).exceptionallyAsync(late -> { http.disconnect(); return null; });
+try (OutputStream out = http.getOutputStream()) { out.write(bytes); } finally { written.complete(null); }
+}
+
+/** Starts a job and returns its result. */
     JsonNode job(String method, String path, Object body, Deadline deadline) {
         String poll =
                 "/jobs/" + escape(send(method, path, body, deadline).path("job").asText()) + "?waitMs=1000";

@@ -1,5 +1,6 @@
 package dev.stardust.ops.node;
 
+import java.util.Optional;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -119,7 +120,7 @@ final class NodeService implements AutoCloseable {
     }
 
     NodeMetrics createMetrics() {
-        return new NodeMetrics(settings.name(), settings.data(), session::identity, session::currentMember);
+        return new NodeMetrics(settings.name(), settings.data(), session::identity, () -> resuming ? Optional.empty() : session.currentMember());
     }
 
     Door door() {
