@@ -1,5 +1,7 @@
 package dev.stardust.ops.client;
 
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -107,4 +109,10 @@ class StardustClientTest {
         fails(Code.USAGE, "invalid name", () -> StardustClient.of(address, "secret", null)
                 .remove("web/migrate"));
     }
+
+@Test void aLargeRequestToAFrozenNodeTimesOut() throws IOException {
+try (ServerSocket frozen = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+StardustClient client = StardustClient.of("127.0.0.1:" + frozen.getLocalPort(), "secret", null).withTimeout(Duration.ofSeconds(1));
+fails(Code.TIMEOUT, "timed out", () -> client.snapshot("web", "x".repeat(16 << 20)));
+} }
 }
