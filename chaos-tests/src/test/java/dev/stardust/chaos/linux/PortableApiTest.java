@@ -251,8 +251,12 @@ class PortableApiTest {
                     StardustException.Code.REFUSED,
                     assertThrows(StardustException.class, () -> client.exec("java", "no-such-program"))
                             .code());
-            assertEquals(StardustException.Code.TIMEOUT, assertThrows(StardustException.class, () -> client.withTimeout(Duration.ofSeconds(5)).exec("java", "sh", "-c", ": >/started; exec tail -f /dev/null")).code());
-client.exec("java", "test", "-e", "/started").requireSuccess();
+            assertEquals(
+                    StardustException.Code.TIMEOUT,
+                    assertThrows(StardustException.class, () -> client.withTimeout(Duration.ofSeconds(5))
+                                    .exec("java", "sh", "-c", ": >/started; exec tail -f /dev/null"))
+                            .code());
+            client.exec("java", "test", "-e", "/started").requireSuccess();
             LocalCluster.await(
                     "the command is killed",
                     30_000,

@@ -22,7 +22,9 @@ public final class PackedLibrary {
         Path file = folder.resolve(Path.of(resource).getFileName());
         try (InputStream in = functions.getResourceAsStream(resource)) {
             if (in == null) {
-                throw new IOException("cannot read " + resource + " from Stardust's jars. If they were replaced while this process ran, restart the node or the VM");
+                throw new IOException(
+                        "cannot read " + resource
+                                + " from Stardust's jars. If they were replaced while this process ran, restart the node or the VM");
             }
             Files.copy(in, file);
             T library = LibraryLoader.create(functions).load(file.toString());

@@ -39,7 +39,7 @@ final class MonitoringEndpoints {
     /** Unauthorized requests and unknown routes share one label, so that clients cannot create time series. */
     void requestFinished(Context ctx, Float millis) {
         // The duration of a stream is not a latency.
-if (ctx.path().startsWith("/v1/") && !ctx.path().endsWith("/events/stream")) {
+        if (ctx.path().startsWith("/v1/") && !ctx.path().endsWith("/events/stream")) {
             String route = ctx.attribute(ROUTE);
             monitoring.requestFinished(
                     route == null ? "other" : route, ctx.statusCode(), Duration.ofNanos((long) (millis * 1e6)));

@@ -32,10 +32,18 @@ final class ExecSession {
     }
 
     ExecResult run(List<String> command, byte[] input) {
-try { begin(command, input); return collect(); } catch (StardustException e) { kill(e); throw e; } finally { closed = true; }
-}
+        try {
+            begin(command, input);
+            return collect();
+        } catch (StardustException e) {
+            kill(e);
+            throw e;
+        } finally {
+            closed = true;
+        }
+    }
 
-private void begin(List<String> command, byte[] input) {
+    private void begin(List<String> command, byte[] input) {
         Output begun = post("", Map.of("session", id, "command", command, "stdin", input.length > 0), deadline);
         if (begun.ended()) {
             throw new StardustException(Code.REFUSED, begun.error());
@@ -46,7 +54,6 @@ private void begin(List<String> command, byte[] input) {
             sender.setDaemon(true);
             sender.start();
         }
-        
     }
 
     private void send(byte[] input) {

@@ -1,7 +1,5 @@
 package dev.stardust.ops.client;
 
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -24,6 +22,8 @@ import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateFactory;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
@@ -113,7 +113,7 @@ final class Transport {
             }
         } catch (IOException e) {
             var unused = deadline.remainingMs(); // Throws if the deadline caused the failure.
-String remedy = e instanceof SSLException
+            String remedy = e instanceof SSLException
                     ? "check that the node uses TLS, and that the CA certificate is from its cluster"
                     : "check the address, and that the node is running";
             throw new StardustException(
@@ -124,13 +124,21 @@ String remedy = e instanceof SSLException
     }
 
     /** A socket has no timeout for writes, so the deadline closes the connection. */
-private static void write(HttpURLConnection http, byte[] bytes, Deadline deadline) throws IOException {
-CompletableFuture<Void> written = new CompletableFuture<>();
-var unused = written.orTimeout(deadline.remainingMs() + 1L, TimeUnit.MILLISECONDS).exceptionallyAsync(late -> { http.disconnect(); return null; });
-try (OutputStream out = http.getOutputStream()) { out.write(bytes); } finally { written.complete(null); }
-}
+    private static void write(HttpURLConnection http, byte[] bytes, Deadline deadline) throws IOException {
+        CompletableFuture<Void> written = new CompletableFuture<>();
+        var unused = written.orTimeout(deadline.remainingMs() + 1L, TimeUnit.MILLISECONDS)
+                .exceptionallyAsync(late -> {
+                    http.disconnect();
+                    return null;
+                });
+        try (OutputStream out = http.getOutputStream()) {
+            out.write(bytes);
+        } finally {
+            written.complete(null);
+        }
+    }
 
-/** Starts a job and returns its result. */
+    /** Starts a job and returns its result. */
     JsonNode job(String method, String path, Object body, Deadline deadline) {
         String poll =
                 "/jobs/" + escape(send(method, path, body, deadline).path("job").asText()) + "?waitMs=1000";

@@ -1,6 +1,5 @@
 package dev.stardust.ops.node;
 
-import java.util.Optional;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -28,6 +27,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -120,7 +120,11 @@ final class NodeService implements AutoCloseable {
     }
 
     NodeMetrics createMetrics() {
-        return new NodeMetrics(settings.name(), settings.data(), session::identity, () -> resuming ? Optional.empty() : session.currentMember());
+        return new NodeMetrics(
+                settings.name(),
+                settings.data(),
+                session::identity,
+                () -> resuming ? Optional.empty() : session.currentMember());
     }
 
     Door door() {

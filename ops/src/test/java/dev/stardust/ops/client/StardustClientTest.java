@@ -1,7 +1,5 @@
 package dev.stardust.ops.client;
 
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -16,6 +14,8 @@ import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Vms;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -110,9 +110,12 @@ class StardustClientTest {
                 .remove("web/migrate"));
     }
 
-@Test void aLargeRequestToAFrozenNodeTimesOut() throws IOException {
-try (ServerSocket frozen = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-StardustClient client = StardustClient.of("127.0.0.1:" + frozen.getLocalPort(), "secret", null).withTimeout(Duration.ofSeconds(1));
-fails(Code.TIMEOUT, "timed out", () -> client.snapshot("web", "x".repeat(16 << 20)));
-} }
+    @Test
+    void aLargeRequestToAFrozenNodeTimesOut() throws IOException {
+        try (ServerSocket frozen = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            StardustClient client = StardustClient.of("127.0.0.1:" + frozen.getLocalPort(), "secret", null)
+                    .withTimeout(Duration.ofSeconds(1));
+            fails(Code.TIMEOUT, "timed out", () -> client.snapshot("web", "x".repeat(16 << 20)));
+        }
+    }
 }
