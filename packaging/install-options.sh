@@ -58,6 +58,8 @@ check_service() {
   while [ -n "$directory" ]; do
     [[ ! -e $directory || -O $directory ]] ||
       refuse "the service runs as root, but another user owns $directory. Choose another --prefix."
+    [[ ! -e $directory || -z $(find -H "$directory" -maxdepth 0 -perm /022 ! -perm -1000) ]] ||
+      refuse "the service runs as root, but other users can write to $directory. Run 'chmod go-w' on it, or choose another --prefix."
     directory=${directory%/*}
   done
 }

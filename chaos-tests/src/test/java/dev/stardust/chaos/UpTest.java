@@ -91,14 +91,15 @@ class UpTest {
     void foregroundNodeKeepsItsFlagsAndBadOptionsLeaveItRunning() throws IOException {
         run(
                 0,
-                "stardust node start --data a --name manual --port-base 7900 > log 2>&1 & until test -e a/lock; do sleep .1; done");
+                "STARDUST_TRUSTED_ONLY=on stardust node start --data a --name manual --port-base 7900 > log 2>&1 & until test -e a/lock; do sleep .1; done");
         run(0, "stardust up --no-image", "manual is up at 127.0.0.1:7900");
         run(2, "stardust up --name 'Not Valid'", "--name must be");
         run(2, "stardust up --join 127.0.0.1", "needs one token");
         run(2, "stardust up --join 127.0.0.1:99999 --token x", "HOST:PORT");
         run(6, "stardust up --bind 10.77.0.9", "does not have that address");
         run(6, "stardust up --bind auto", "no IPv4 default route");
-        run(0, "stardust down && wait", "has stopped");
+        run(0, "stardust down && wait && cat a/node.yaml", "has stopped", "trusted-only: \"on\"");
+        run(6, "touch empty; stardust up --token-file empty");
         run(0, "stardust up --no-image", "Starting", "manual is up at 127.0.0.1:7900");
         run(6, "echo 'typo: 1' >> a/node.yaml; stardust doctor", "unknown field 'typo'");
         run(0, "stardust down", "has stopped");
@@ -118,7 +119,8 @@ class UpTest {
         String join = "on_b " + printed.substring(printed.indexOf("stardust up --join"));
         run(6, join.replace(":7700", ":7750"), "no node listens there");
         run(0, join, "b is up at 10.77.0.2:7700, in a cluster of 2 hosts");
-        assertFalse(run(0, join).contains("Joining"));
+        run(4, join.replaceFirst("[0-9a-f]{64}", "0".repeat(64)), "another cluster");
+        assertFalse(run(0, join.replace("10.77.0.1", "10.77.0.3")).contains("Joining"));
         run(0, "on_b stardust migrate v --to b && stardust cluster status", "with TLS");
         run(4, "stardust up --bind 127.0.0.1", "cannot move the node");
 
@@ -129,6 +131,10 @@ class UpTest {
         String fix = "nft insert rule inet f i udp dport 7703 accept";
         run(0, doctor, "a firewall ok", "b certificates ok", "b firewall warning " + fix);
         run(0, "on_b " + fix + " && " + doctor, "b firewall ok");
+
+        run(0, "on_b stardust down && rm b/node.yaml b/address && ip -n b address flush dev lan");
+        run(6, "on_b stardust up", "cannot listen on 10.77.0.2:7700");
+        run(4, "on_b stardust up --bind 127.0.0.1", "know it as 10.77.0.2:7700");
     }
 
     /** Runs a command, requires its exit code and phrases in its output, and returns the output. */

@@ -1,5 +1,8 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.cluster.security.JoinToken;
+import dev.stardust.cluster.security.TlsStage;
+import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Nodes;
 import java.io.IOException;
 import java.io.InputStream;
@@ -61,14 +64,23 @@ record JoinTarget(InetAddress host, int port, String token) {
         return token.startsWith("sdj1.");
     }
 
-    /** Whether the named member is this host. */
-    boolean is(Nodes.Host other) {
+    /** Whether the local node is in this cluster. Needs no quorum. */
+    boolean isClusterOf(ApiClient local, Path localToken) throws IOException {
+        if (hasJoinToken()) {
+            if (local.ask(Clusters.STANDING, null).tls().equals(TlsStage.PLAIN.label())) {
+                return false;
+            }
+            String own = local.ask(Clusters.TOKEN, new Clusters.Lifetime(null)).token();
+            return token.contains(JoinToken.parse(own).authority());
+        }
+        String cluster = local.ask(Nodes.SELF, null).cluster();
         try {
-            return other.address().endsWith(":" + port)
-                    && InetAddress.getByName(other.address().replaceFirst(":[0-9]+$", ""))
-                            .equals(host);
-        } catch (UnknownHostException e) {
-            return false;
+            return cluster.equals(
+                    new ApiClient(address(), token).ask(Nodes.SELF, null).cluster());
+        } catch (CliException e) {
+            // After a power failure, this node may start before the target.
+            return e.isConnectionFailure()
+                    && token.equals(Files.readString(localToken).strip());
         }
     }
 }

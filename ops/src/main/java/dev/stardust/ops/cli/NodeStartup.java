@@ -6,6 +6,7 @@ import dev.stardust.ops.setup.BackgroundNode;
 import dev.stardust.ops.setup.NodeConfig;
 import java.io.IOException;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
@@ -40,10 +41,20 @@ final class NodeStartup {
             node.stop();
             current = wanted;
         }
+        if (!wanted.equals(current) && node.needsSudo()) {
+            throw new CliException(
+                    CliException.REFUSED,
+                    "only root can change the options of the system service: run the command with sudo");
+        }
         if (!wanted.address().equals(current.address())) {
+            Optional<String> known = node.addressKnownToPeers();
+            if (known.isPresent() && !known.get().equals(wanted.address())) {
+                throw cannotMove(wanted, known.get());
+            }
             BackgroundNode.requireAddress(wanted);
             // A node whose former address is gone cannot be asked.
-            if (node.isInCluster()
+            if (known.isEmpty()
+                    && node.isInCluster()
                     && (node.isRunning() || current.unavailablePorts().isEmpty())) {
                 prepareMove(wanted);
             }
@@ -52,11 +63,7 @@ final class NodeStartup {
             progress.accept("Stopping the node to change its options. Its VMs keep running.");
             node.stop();
         }
-        if (!node.isRunning()) {
-            progress.accept("Starting the node in " + node.data());
-            node.start(options);
-        }
-        Nodes.Self self = await();
+        Nodes.Self self = node.isRunning() ? await() : start(options);
         if (node.isService() && !node.config().equals(node.configWith(options))) {
             throw new CliException(
                     CliException.CONFLICT,
@@ -65,24 +72,38 @@ final class NodeStartup {
         return self;
     }
 
+    private Nodes.Self start(Map<String, String> options) throws IOException {
+        progress.accept("Starting the node in " + node.data());
+        try {
+            node.start(options);
+            return await();
+        } catch (IOException | CliException e) {
+            // A node that is only slow still uses the new options.
+            if (!node.isRunning()) {
+                node.revertStart();
+            }
+            throw e;
+        }
+    }
+
     private void prepareMove(NodeConfig wanted) throws IOException {
         Nodes.Self self = ensure(Map.of());
         ApiClient client = client(node);
-        if (!self.state().equals("member")) {
-            return; // The move may be what reconnects the node.
-        }
-        if (client.ask(Nodes.HOSTS, null).length > 1) {
-            throw new CliException(
-                    CliException.CONFLICT,
-                    "cannot move the node to " + wanted.address() + ": the other hosts of its cluster know it as "
-                            + self.address()
-                            + ". Omit --bind and --port-base, or remove the other hosts with 'stardust node leave' first");
+        if (!self.state().equals("member") || client.ask(Nodes.HOSTS, null).length > 1) {
+            throw cannotMove(wanted, self.address());
         }
         Nodes.Cluster cluster = client.ask(Nodes.CLUSTER, null);
         if (wanted.needsTls() && (!Boolean.TRUE.equals(cluster.tls()) || cluster.switching() != null)) {
             progress.accept("Switching the cluster to TLS");
             Jobs.result(client, Clusters.SECURE, null, "");
         }
+    }
+
+    private static CliException cannotMove(NodeConfig wanted, String known) {
+        return new CliException(
+                CliException.CONFLICT,
+                "cannot move the node to " + wanted.address() + ": the other hosts of its cluster know it as " + known
+                        + ". Omit --bind and --port-base, or remove the other hosts with 'stardust node leave' first");
     }
 
     private Nodes.Self await() throws IOException {

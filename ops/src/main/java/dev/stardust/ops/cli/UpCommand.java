@@ -142,13 +142,14 @@ final class UpCommand implements Callable<Integer> {
     /** Returns false if the node is in no cluster, and fails if it is in another cluster. */
     private boolean isMemberWith(JoinTarget target) throws IOException {
         Nodes.Self self = startup.ensure(Map.of());
-        if (self.state().equals("member")
-                && Stream.of(client().ask(Nodes.HOSTS, null)).noneMatch(target::is)) {
+        if (!self.cluster().isEmpty()
+                && !target.isClusterOf(client(), node.config().tokenFile())) {
             throw new CliException(
                     CliException.CONFLICT,
                     "cannot join " + join
-                            + ": this node already belongs to a cluster without that host. To set its images and volumes aside, stop its VMs, run the following, and join again:\n  "
-                            + data.command("down") + " && mv -T " + ShellText.quote(node.data()) + " "
+                            + ": this node already belongs to another cluster. To set its images and volumes aside, stop its VMs, run the following, and join again:\n  "
+                            + sudo() + data.command("down") + " && " + sudo() + "mv -T " + ShellText.quote(node.data())
+                            + " "
                             + ShellText.quote(node.data() + ".old"));
         }
         return !self.state().equals("standby");
@@ -242,17 +243,17 @@ final class UpCommand implements Callable<Integer> {
         if (hasImage(client)) {
             print("Run a VM:       stardust run -it " + IMAGE + " sh");
         }
-        print("Stop the node:  " + data.command("down"));
+        print("Stop the node:  " + sudo() + data.command("down"));
         if (join == null) {
             printJoinCommand(client, config, cluster);
         }
     }
 
     private void printJoinCommand(ApiClient client, NodeConfig config, Nodes.Cluster cluster) throws IOException {
-        String command = "\n  stardust up --join " + config.address();
+        String command = "\n  " + sudo() + "stardust up --join " + config.address();
         if (config.isLoopback()) {
             if (cluster.hosts() == 1) {
-                print("Add a machine:  " + data.command("up")
+                print("Add a machine:  " + sudo() + data.command("up")
                         + " --bind auto    # prints the command for the other machine");
             }
         } else if (!Boolean.TRUE.equals(cluster.tls())) {
@@ -262,6 +263,13 @@ final class UpCommand implements Callable<Integer> {
             print("To add a machine, run this on it within an hour. Keep the token secret." + command + " --token "
                     + client.ask(Clusters.TOKEN, new Clusters.Lifetime(null)).token());
         }
+    }
+
+    /** The prefix for commands that restart the service. A root shell needs none, and may have no sudo. */
+    private String sudo() {
+        return node.needsSudo() || (node.isService() && CliContext.current().variable("SUDO_USER") != null)
+                ? "sudo "
+                : "";
     }
 
     private ApiClient client() throws IOException {

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Map;
 
 /** The file in which a node records the address of its API, so that commands on its machine find it. */
 public final class NodeAddressFile {
@@ -27,5 +28,11 @@ public final class NodeAddressFile {
         } catch (IOException e) {
             return DEFAULT;
         }
+    }
+
+    /** Returns the settings that select a HOST:PORT, named as in {@code node.yaml}. */
+    public static Map<String, String> options(String address) {
+        int colon = address.lastIndexOf(':');
+        return Map.of("bind", address.substring(0, colon), "port-base", address.substring(colon + 1));
     }
 }

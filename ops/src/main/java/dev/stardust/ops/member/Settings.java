@@ -7,6 +7,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.stream.DatagramSize;
 import dev.stardust.hypervisor.libc.HostFacts;
 import dev.stardust.migration.core.MigrationLimits;
+import dev.stardust.ops.launch.NodeAddressFile;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.spec.Hypervisor;
@@ -120,7 +121,10 @@ public record Settings(
         Path data = Path.of(value(flags, environment, Map.of(), "--data", "/var/lib/stardust"))
                 .toAbsolutePath()
                 .normalize();
-        Map<String, String> file = NodeYaml.read(DataLayout.settings(data));
+        Map<String, String> file = new HashMap<>(NodeYaml.read(DataLayout.settings(data)));
+        // A member keeps its address unless another one is configured.
+        StoredMembership.read(data)
+                .ifPresent(member -> NodeAddressFile.options(member.address()).forEach(file::putIfAbsent));
         String bind = value(flags, environment, file, "--bind", "127.0.0.1");
         boolean insecure =
                 value(flags, environment, file, "--insecure", "false").equals("true");
@@ -179,11 +183,16 @@ public record Settings(
     }
 
     /** Returns the fields that {@code node.yaml} may set: every flag except {@code --data}. */
-    static Set<String> fields() {
+    public static Set<String> fields() {
         return FLAGS.stream()
                 .filter(flag -> !flag.equals("--data"))
                 .map(flag -> flag.substring(2))
                 .collect(Collectors.toUnmodifiableSet());
+    }
+
+    /** Returns the environment variable for a field of {@code node.yaml}. */
+    public static String variable(String field) {
+        return "STARDUST_" + field.toUpperCase(Locale.ROOT).replace('-', '_');
     }
 
     private static Hypervisor hypervisor(String text) {
@@ -248,8 +257,7 @@ public record Settings(
             Map<String, String> file,
             String flag,
             String fallback) {
-        String variable =
-                "STARDUST_" + flag.substring(2).toUpperCase(Locale.ROOT).replace('-', '_');
+        String variable = variable(flag.substring(2));
         if (flags.containsKey(flag)) {
             return flags.get(flag);
         }

@@ -29,6 +29,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -160,7 +161,8 @@ final class ClusterRecovery implements AutoCloseable {
         LOG.info("the address of this node has changed to {}:{}", settings.bind(), settings.portBase());
         recreateCluster(
                 self.inGeneration(nextGeneration(self.generation(), List.of(), Instant.now())),
-                StateEntries.of(backup()).forNewRegistry(Set.of(self.hostId()), false),
+                last -> StateEntries.of(StateEntries.of(last).backup(self.cluster()))
+                        .forNewRegistry(Set.of(self.hostId()), false),
                 List.of());
     }
 
@@ -216,7 +218,8 @@ final class ClusterRecovery implements AutoCloseable {
                 : restored(saved, newest, isLater(newest.revision(), generation, source), hosts);
         if (request.confirmed()) {
             List<List<Op>> parts = entries.forNewRegistry(hosts, request.backup() != null);
-            recreateCluster(self.inGeneration(nextGeneration(self.generation(), living, Instant.now())), parts, living);
+            recreateCluster(
+                    self.inGeneration(nextGeneration(self.generation(), living, Instant.now())), last -> parts, living);
             session.member()
                     .keepers()
                     .events()
@@ -294,7 +297,8 @@ final class ClusterRecovery implements AutoCloseable {
         }
     }
 
-    private void recreateCluster(Identity next, List<List<Op>> entries, List<Peers.Peer> living)
+    private void recreateCluster(
+            Identity next, Function<RegistryState, List<List<Op>>> entries, List<Peers.Peer> living)
             throws IOException, InterruptedException {
         // Suspend fencing first, while a quorum may still exist to record it.
         living.stream().filter(peer -> peer.standing().member()).forEach(peer -> keys.client(peer.address())

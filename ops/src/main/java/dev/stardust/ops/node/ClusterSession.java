@@ -27,6 +27,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -195,17 +196,19 @@ final class ClusterSession implements AutoCloseable {
      * Creates a new cluster state with these entries and with this node as its only voter, then starts the node on it.
      */
     void createCluster(Identity next, List<List<Op>> entries) throws IOException, InterruptedException {
-        createCluster(next, entries, () -> {});
+        createCluster(next, last -> entries, () -> {});
     }
 
     /**
+     * @param entries receives the previous cluster state, once that can no longer change
      * @param others waits until the other nodes have stopped their components; called after this node has stopped
      *     its own
      */
-    synchronized void createCluster(Identity next, List<List<Op>> entries, Runnable others)
+    synchronized void createCluster(Identity next, Function<RegistryState, List<List<Op>>> entries, Runnable others)
             throws IOException, InterruptedException {
+        RaftRegistry previous = registry;
         replace(next, RaftSettings::first, others, fresh -> {
-            for (List<Op> part : entries) {
+            for (List<Op> part : entries.apply(previous == null ? RegistryState.EMPTY : previous.now())) {
                 fresh.commit(new Txn(UUID.randomUUID().toString(), List.of(), part))
                         .toCompletableFuture()
                         .join();

@@ -32,12 +32,15 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 
 /**
  * The life cycle of a node and the API operations that change it. A node is on standby until it creates or joins a
  * cluster, and is then a member until it leaves.
  */
 final class NodeService implements AutoCloseable {
+    private static final long RESUMES_WITHIN_S = 15;
+
     private final Settings settings;
     private final NodeKeys keys;
     private final ClusterSession session;
@@ -48,6 +51,8 @@ final class NodeService implements AutoCloseable {
 
     /** While set, the member may be restarted once more, so the node does not report itself as one yet. */
     private volatile boolean resuming;
+
+    private final CompletableFuture<Void> resumed = new CompletableFuture<>();
 
     NodeService(Settings settings, Identity identity, String token, WorkerLauncher launcher) throws IOException {
         this.settings = settings;
@@ -141,6 +146,7 @@ final class NodeService implements AutoCloseable {
                 recoveries.adoptNewAddress();
             } finally {
                 resuming = false;
+                resumed.complete(null);
                 removal.close();
             }
         }
@@ -288,6 +294,16 @@ final class NodeService implements AutoCloseable {
     }
 
     Member member() {
+        session.member(); // A request may arrive before the node starts to resume.
+        if (resuming) {
+            resumed.copy()
+                    .completeOnTimeout(null, RESUMES_WITHIN_S, TimeUnit.SECONDS)
+                    .join();
+        }
+        if (resuming) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED, "this node is still rejoining its cluster: try again in a few seconds");
+        }
         return session.member();
     }
 

@@ -10,6 +10,8 @@ import dev.stardust.ops.launch.NodeProcess;
 import dev.stardust.ops.local.FreePorts;
 import dev.stardust.ops.local.Polling;
 import dev.stardust.ops.member.Identity;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.member.StoredMembership;
 import dev.stardust.vm.layout.DataLayout;
 import java.io.Closeable;
 import java.io.File;
@@ -26,7 +28,6 @@ import java.nio.file.StandardOpenOption;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -42,6 +43,9 @@ public final class BackgroundNode {
             new HashMap<>(ProcessContext.current().environment());
     private Process started;
     private long logStart;
+    private boolean startedService;
+    private String settingsBeforeStart;
+    private String addressBeforeStart;
 
     public BackgroundNode(Path data) throws IOException {
         if (!HostSystem.IS_LINUX) {
@@ -50,6 +54,11 @@ public final class BackgroundNode {
         }
         this.data = data.toAbsolutePath().normalize();
         service = SystemService.manages(this.data);
+        // This variable selects a client's cluster. A join would overwrite that cluster's token and CA certificate.
+        environment.remove(Settings.variable("token-file"));
+        if (service) {
+            environment.clear();
+        }
     }
 
     public Path data() {
@@ -65,7 +74,7 @@ public final class BackgroundNode {
      * needs no lock, because that user can neither start nor stop the node.
      */
     public Closeable lock(Runnable beforeWaiting) throws IOException {
-        if (service && !ProcessUser.isRoot()) {
+        if (needsSudo()) {
             return () -> {};
         }
         FileChannel channel;
@@ -109,10 +118,13 @@ public final class BackgroundNode {
         Optional<RunningNode> running = RunningNode.find(data);
         Map<String, String> options =
                 new HashMap<>(running.isPresent() ? running.get().options() : lastAddress());
+        // The service's configuration may be unreadable, or may have changed since it started.
+        if (service && !startedService && SystemService.isRunning()) {
+            options.putAll(NodeAddressFile.options(NodeAddressFile.read(data)));
+        }
         options.putAll(changes);
         options.put("data", data.toString());
-        return NodeConfig.parse(
-                options, running.map(RunningNode::environment).orElse(service ? Map.of() : environment));
+        return NodeConfig.parse(options, running.map(RunningNode::environment).orElse(environment));
     }
 
     /** A member must keep its address, even if it got that address from flags of {@code node start}. */
@@ -124,14 +136,16 @@ public final class BackgroundNode {
         if (configured || last.equals(NodeAddressFile.DEFAULT)) {
             return Map.of();
         }
-        int colon = last.lastIndexOf(':');
-        return Map.of("bind", last.substring(0, colon), "port-base", last.substring(colon + 1));
+        return NodeAddressFile.options(last);
     }
 
     /** Saves the options and starts the process. Does not wait until the node listens. */
     public void start(Map<String, String> changes) throws IOException {
+        settingsBeforeStart = savedText();
+        addressBeforeStart = NodeAddressFile.read(data);
         if (service) {
             save(changes);
+            startedService = true;
             SystemService.control("start");
             return;
         }
@@ -154,6 +168,24 @@ public final class BackgroundNode {
                 .start();
     }
 
+    /** Restores the saved options and the address after a {@link #start} that failed. */
+    public void revertStart() throws IOException {
+        if (settingsBeforeStart != null && !settingsBeforeStart.equals(savedText())) {
+            saveText(settingsBeforeStart);
+            NodeAddressFile.write(data, addressBeforeStart);
+        }
+    }
+
+    /** Returns the address by which other hosts know this node, or empty if its cluster has no other hosts. */
+    public Optional<String> addressKnownToPeers() {
+        return StoredMembership.read(data).filter(StoredMembership::hasPeers).map(StoredMembership::address);
+    }
+
+    /** Whether this user needs sudo to start, stop or reconfigure the node. */
+    public boolean needsSudo() {
+        return service && !ProcessUser.isRoot();
+    }
+
     /** Fails unless a node can listen as configured. */
     public static void requireAddress(NodeConfig config) throws IOException {
         if (!config.hasAddress()) {
@@ -173,21 +205,31 @@ public final class BackgroundNode {
         if (options.isEmpty()) {
             return;
         }
+        saveText(SavedOptions.merge(savedText(), options));
+        // A variable would override the saved option.
+        options.keySet().forEach(name -> environment.remove(Settings.variable(name)));
+    }
+
+    private String savedText() throws IOException {
         Path file = DataLayout.settings(data);
-        boolean exists = Files.exists(file);
-        String text = SavedOptions.merge(exists ? Files.readString(file) : "", options);
+        return Files.exists(file) ? Files.readString(file) : "";
+    }
+
+    private void saveText(String text) throws IOException {
+        Path file = DataLayout.settings(data);
         try {
-            DurableFiles.replace(exists ? file.toRealPath() : file, text.getBytes(StandardCharsets.UTF_8));
+            if (text.isEmpty() && !Files.isSymbolicLink(file)) {
+                Files.deleteIfExists(file);
+            } else {
+                DurableFiles.replace(
+                        Files.exists(file) ? file.toRealPath() : file, text.getBytes(StandardCharsets.UTF_8));
+            }
         } catch (AccessDeniedException e) {
             throw new IOException("no permission to save the options in " + file + ": run the command with sudo", e);
         }
-        // A variable would override the saved option.
-        options.keySet()
-                .forEach(name -> environment.remove(
-                        "STARDUST_" + name.toUpperCase(Locale.ROOT).replace('-', '_')));
     }
 
-    /** Stops the node cleanly. The flags of a {@code node start} are saved for the next {@link #start}. */
+    /** Stops the node cleanly. Its flags and variables are saved for the next {@link #start}, except for the service. */
     public void stop() throws IOException {
         if (service) {
             SystemService.control("stop");
@@ -206,9 +248,9 @@ public final class BackgroundNode {
                     e);
         }
         started = null;
-        Map<String, String> flags = new LinkedHashMap<>(node.options());
-        flags.remove("data");
-        save(flags);
+        if (!service) {
+            save(node.settings());
+        }
     }
 
     /** Returns the command that shows the node's log. */

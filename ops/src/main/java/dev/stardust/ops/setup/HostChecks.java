@@ -10,6 +10,7 @@ import dev.stardust.ops.launch.ProductVersion;
 import dev.stardust.ops.local.FreePorts;
 import dev.stardust.ops.member.HostProbes;
 import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.member.StoredMembership;
 import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.vm.actor.Hypervisors;
@@ -127,20 +128,27 @@ public final class HostChecks {
     }
 
     Finding ports() {
+        boolean hasPeers = StoredMembership.read(settings.data())
+                .filter(StoredMembership::hasPeers)
+                .isPresent();
         if (!config.hasAddress()) {
             return Finding.error(
                     "ports",
                     "this machine does not have the node's address " + settings.bind(),
-                    stardust("up") + " --bind auto");
+                    hasPeers
+                            ? "sudo ip address add " + settings.bind()
+                                    + "/PREFIX dev INTERFACE  # the other hosts use this address"
+                            : stardust("up") + " --bind auto");
         }
         List<String> busy = config.unavailablePorts();
         return busy.isEmpty()
                 ? Finding.ok("ports", "the four ports from " + config.address() + " are free")
                 : Finding.error(
                         "ports",
-                        "in use or reserved: " + String.join(", ", busy)
-                                + ". If the cluster has other hosts, keep the ports and stop the program that 'ss -lntup' shows",
-                        stardust("up") + " --port-base " + FreePorts.findBase(1));
+                        "in use or reserved: " + String.join(", ", busy),
+                        hasPeers
+                                ? "sudo ss -lntup  # stop the program on these ports; the other hosts use them"
+                                : stardust("up") + " --port-base " + FreePorts.findBase(1));
     }
 
     /** @param bridged whether guest traffic passes the firewall's rules for a bridge */

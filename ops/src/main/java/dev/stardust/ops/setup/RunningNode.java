@@ -1,7 +1,9 @@
 package dev.stardust.ops.setup;
 
+import dev.stardust.chunk.file.ProcessUser;
 import dev.stardust.ops.local.LocalNode;
 import dev.stardust.ops.local.Processes;
+import dev.stardust.ops.member.Settings;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -12,6 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 
 /**
  * The process of a node, found by its command line. There is no pid file, so a crash or a reboot leaves nothing stale,
@@ -34,7 +37,9 @@ record RunningNode(ProcessHandle process, Map<String, String> options, Map<Strin
         try {
             Map<String, String> options = options(proc);
             // A node in a container may use the same path for another directory.
-            if (!options.containsKey("data") || !Files.isSameFile(Path.of(proc + "/root", options.get("data")), data)) {
+            if (!options.containsKey("data")
+                    || !Files.isSameFile(Path.of(proc + "/root", options.get("data")), data)
+                    || !isTrusted(proc, data)) {
                 return Optional.empty();
             }
             Map<String, String> environment = new HashMap<>();
@@ -44,10 +49,36 @@ record RunningNode(ProcessHandle process, Map<String, String> options, Map<Strin
                     environment.put(parts[0], parts[1]);
                 }
             }
+            Path directory = Files.readSymbolicLink(proc.resolve("cwd"));
+            environment.computeIfPresent(
+                    Settings.variable("token-file"),
+                    (name, file) -> directory.resolve(file).toString());
             return process.map(handle -> new RunningNode(handle, options, environment));
         } catch (IOException e) {
             return Optional.empty(); // The process has exited, or belongs to another user.
         }
+    }
+
+    /** Any user can imitate a node's arguments. Checks the real user id, which a setuid program does not change. */
+    static boolean isTrusted(Path proc, Path data) throws IOException {
+        String owner = Integer.toUnsignedString((Integer) Files.getAttribute(data, "unix:uid"));
+        // Only a line feed separates lines: the process's name may contain a carriage return.
+        String status = Files.readString(proc.resolve("status"), StandardCharsets.ISO_8859_1);
+        return status.contains("\nUid:\t0\t")
+                || status.contains("\nUid:\t" + owner + "\t")
+                || status.contains("\nUid:\t" + ProcessUser.id() + "\t");
+    }
+
+    /** Returns the settings from the node's flags and variables, named as in {@code node.yaml}. */
+    Map<String, String> settings() {
+        Map<String, String> settings = new TreeMap<>();
+        for (String field : Settings.fields()) {
+            String value = options.getOrDefault(field, environment.get(Settings.variable(field)));
+            if (value != null) {
+                settings.put(field, value);
+            }
+        }
+        return settings;
     }
 
     private static Map<String, String> options(Path proc) throws IOException {

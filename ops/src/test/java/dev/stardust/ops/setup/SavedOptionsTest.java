@@ -1,8 +1,12 @@
 package dev.stardust.ops.setup;
 
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.chunk.file.ProcessContext;
 import dev.stardust.ops.launch.NodeAddressFile;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -30,5 +34,22 @@ class SavedOptionsTest {
         assertNotEquals(node.config(), node.configWith(Map.of("registry", "localhost:5000")));
         Files.writeString(data.resolve("address"), "damaged");
         assertEquals(NodeAddressFile.DEFAULT, node.config().address());
+    }
+
+    @Test
+    void tokenFileOfAClientIsNotUsedForTheNode(@TempDir Path data) {
+        new ProcessContext(data, Map.of("STARDUST_TOKEN_FILE", data + "/other")).run(() -> {
+            assertEquals(
+                    data.resolve("token"),
+                    assertDoesNotThrow(() -> new BackgroundNode(data).config().tokenFile()));
+            return 0;
+        });
+    }
+
+    @Test
+    void processOfAnotherUserIsNotTheNode(@TempDir Path directory) throws IOException {
+        Files.writeString(directory.resolve("status"), "Name:\tjava\nUid:\t54321\t0\t0\t0\n");
+        assertFalse(RunningNode.isTrusted(directory, directory));
+        assertTrue(RunningNode.isTrusted(Path.of("/proc/self"), directory));
     }
 }
