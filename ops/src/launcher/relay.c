@@ -167,6 +167,7 @@ static int take_signals(sigset_t *before) {
     int signals = signalfd(-1, &taken, SFD_CLOEXEC);
     sigaddset(&taken, SIGPIPE);
     sigaddset(&taken, SIGXFSZ);
+    sigaddset(&taken, SIGQUIT); /* A JVM survives these three. */
     sigprocmask(SIG_BLOCK, &taken, before);
     return signals;
 }

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.bench;
 
+import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.linux.ContainerArchive;
@@ -32,7 +33,10 @@ record CliBench(List<String> program, LocalCluster cluster, Timings took) {
     private static final long SETTLE_NS = TimeUnit.SECONDS.toNanos(2);
 
     static CliBench stardust(Version version, Path directory, Teardown teardown) throws IOException {
-        LocalCluster cluster = teardown.add(new LocalCluster(Files.createDirectory(directory)));
+        if (!Files.exists(version.home().resolve("ops/target/archives/cli.jsa"))) {
+throw new ToolException(ToolException.REFUSED, version.home() + " has no class archive, which would distort the comparison: build it again on an idle machine");
+}
+LocalCluster cluster = teardown.add(new LocalCluster(Files.createDirectory(directory)));
         LocalCluster.Member node = cluster.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1), version::node);
         cluster.form(LIMIT_S * 1000);
         // The resident JVM exits when its directory is deleted.

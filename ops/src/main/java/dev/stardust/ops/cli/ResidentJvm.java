@@ -20,6 +20,7 @@ import java.util.Set;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.jline.utils.Signals;
 
 /** A background JVM that runs commands for the native launcher, so that they do not wait for a JVM to start. */
 final class ResidentJvm {
@@ -37,6 +38,8 @@ final class ResidentJvm {
 
     private final List<Long> version = installedVersion();
     private final Semaphore slots = new Semaphore(MAX_COMMANDS);
+    private volatile boolean terminated;
+
     private volatile long usedNs = System.nanoTime();
 
     private ResidentJvm(Path socket) {
@@ -48,6 +51,8 @@ final class ResidentJvm {
     public static void main(String[] args) throws IOException {
         Main.configureParser();
         ResidentJvm jvm = new ResidentJvm(Path.of(args[0]));
+        // A service manager signals the launchers too, and their commands may have to clean up.
+        List.of("HUP", "INT", "TERM").forEach(name -> Signals.register(name, () -> jvm.terminated = true));
         Path lockFile = ResidentStarter.lockFile(jvm.socket);
         try (FileChannel lock = FileChannel.open(
                 lockFile, Set.of(StandardOpenOption.CREATE, StandardOpenOption.WRITE), OwnerOnly.file())) {
@@ -78,7 +83,7 @@ final class ResidentJvm {
                 if (socket.toFile().lastModified() != bound || !Files.exists(lockFile)) {
                     return;
                 }
-                if (!version.equals(installedVersion())) {
+                if (terminated || !version.equals(installedVersion())) {
                     break;
                 }
                 acceptAll(server);
