@@ -1,8 +1,8 @@
 package dev.stardust.chaos.bench;
 
-import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Teardown;
+import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.linux.ContainerArchive;
 import dev.stardust.chaos.report.GuestRunner;
 import dev.stardust.chaos.soak.Version;
@@ -34,9 +34,12 @@ record CliBench(List<String> program, LocalCluster cluster, Timings took) {
 
     static CliBench stardust(Version version, Path directory, Teardown teardown) throws IOException {
         if (!Files.exists(version.home().resolve("ops/target/archives/cli.jsa"))) {
-throw new ToolException(ToolException.REFUSED, version.home() + " has no class archive, which would distort the comparison: build it again on an idle machine");
-}
-LocalCluster cluster = teardown.add(new LocalCluster(Files.createDirectory(directory)));
+            throw new ToolException(
+                    ToolException.REFUSED,
+                    version.home()
+                            + " has no class archive, which would distort the comparison: build it again on an idle machine");
+        }
+        LocalCluster cluster = teardown.add(new LocalCluster(Files.createDirectory(directory)));
         LocalCluster.Member node = cluster.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1), version::node);
         cluster.form(LIMIT_S * 1000);
         // The resident JVM exits when its directory is deleted.
@@ -99,8 +102,12 @@ LocalCluster cluster = teardown.add(new LocalCluster(Files.createDirectory(direc
                 .forEach(qemu -> took.add("CPU time of that clone's QEMU", (double) ProcessTable.cpuMs(qemu)));
         run("rm --force copy");
         if (GuestRunner.kvm().usable()) {
-            cloneTestGuests("a test guest from saved memory, API", 1);
+            LockSupport.parkNanos(SETTLE_NS);
+            for (int i = 0; i < IN_A_ROW; i++) {
+                cloneTestGuests("a test guest from saved memory, API", 1);
+            }
             cloneTestGuests("100 clones of it, API", 100);
+            LockSupport.parkNanos(SETTLE_NS);
         }
     }
 
@@ -110,7 +117,8 @@ LocalCluster cluster = teardown.add(new LocalCluster(Files.createDirectory(direc
         took.time(
                 label,
                 () -> SnapshotBench.job(cluster, Snapshots.CLONE.path(), Map.of("of", "model-1", "names", names)));
-        run("rm --force " + String.join(" ", names));
+        // Through the API, so that the pauses between the measurements do not depend on the CLI.
+        names.forEach(name -> cluster.client(cluster.members().get(0)).delete("/vms/" + name + "?force=true"));
     }
 
     private String run(String command) {

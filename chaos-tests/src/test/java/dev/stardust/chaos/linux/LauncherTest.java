@@ -166,12 +166,19 @@ class LauncherTest {
                 false);
     }
 
-    @Test void aTerminatedResidentJvmFinishesItsCommands() throws Exception {
-assertRuns(signalled("$it exec launched sh -c 'echo up; sleep 2; exit 4'", "kill " + residents().get(0).pid()), "4", false);
-LocalCluster.await("the JVM has exited", PortableNodes.LIMIT_MS, () -> residents().isEmpty());
-}
+    @Test
+    void aTerminatedResidentJvmFinishesItsCommands() throws Exception {
+        assertRuns(
+                signalled(
+                        "$it exec launched sh -c 'echo up; sleep 2; exit 4'",
+                        "kill " + residents().get(0).pid()),
+                "4",
+                false);
+        LocalCluster.await(
+                "the JVM has exited", PortableNodes.LIMIT_MS, () -> residents().isEmpty());
+    }
 
-@Test
+    @Test
     void theResidentJvmExitsAfterAnUpgradeAndWhenIdle() throws Exception {
         new ZipOutputStream(Files.newOutputStream(extraJar)).close();
         assertRuns("STARDUST_RESIDENT_IDLE_SECONDS=2 $it exec launched echo a", "a", true);

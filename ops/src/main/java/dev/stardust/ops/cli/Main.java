@@ -116,8 +116,8 @@ public final class Main {
             line.registerConverter(Path.class, context::path);
             line.setOut(new PrintWriter(context.out(), true, Charset.defaultCharset()));
             line.setErr(new PrintWriter(context.err(), true, Charset.defaultCharset()));
-            }
-line.setColorScheme(CommandLine.Help.defaultColorScheme(CommandLine.Help.Ansi.OFF));
+        }
+        line.setColorScheme(CommandLine.Help.defaultColorScheme(CommandLine.Help.Ansi.OFF));
         line.setExecutionExceptionHandler((failure, command, parsed) -> report(failure, "", command.getErr()));
         line.setParameterExceptionHandler((failure, parsed) -> {
             CommandLine command = failure.getCommandLine();
