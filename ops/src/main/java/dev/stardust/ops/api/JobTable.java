@@ -38,7 +38,9 @@ final class JobTable {
             Job job = jobs.get(id);
             if (job == null) {
                 throw new ClusterException(
-                        ErrorCode.NOT_FOUND, "job " + id + " does not exist: the node may have been restarted");
+                        ErrorCode.NOT_FOUND,
+                        "job " + id
+                                + " does not exist on this node: use a full id from 'stardust job ls'. A restart of the node clears its jobs");
             }
             return job;
         }

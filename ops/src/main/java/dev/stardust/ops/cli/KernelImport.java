@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /** Imports a kernel into the cluster through a node. */
 final class KernelImport {
@@ -63,7 +64,17 @@ final class KernelImport {
             String numbered =
                     CLOUD + "-" + newest.version().replace("-cloud-amd64", "").replaceAll("[^a-z0-9]+", "-");
             String name = names.contains(CLOUD) ? numbered : CLOUD;
-            byNode(client, name, newest.download(), null);
+            try {
+                byNode(client, name, newest.download(), null);
+            } catch (CliException e) {
+                // The import of an interrupted command may have finished in the meantime.
+                if (e.exitCode() != CliException.CONFLICT
+                        || Stream.of(client.ask(Images.KERNELS, null))
+                                .noneMatch(kernel -> kernel.name().equals(name)
+                                        && kernel.version().equals(newest.version()))) {
+                    throw e;
+                }
+            }
             return name;
         } catch (IOException e) {
             throw new IOException(e.getMessage() + ALTERNATIVE, e);

@@ -111,14 +111,16 @@ final class SnapshotCommand {
 
         @Override
         Snapshot fetch(ApiClient client) {
-            Snapshot made = Jobs.run(
-                    client,
-                    Snapshots.CREATE,
-                    new Snapshots.Create(
-                            name, message, quiesce, type, level, withMemory, includeDevices, includeCpuState),
-                    vm,
-                    state -> {},
-                    vm);
+            Snapshot made = Interruption.noting(
+                    "the snapshot continues in the background: see 'stardust job ls'",
+                    () -> Jobs.run(
+                            client,
+                            Snapshots.CREATE,
+                            new Snapshots.Create(
+                                    name, message, quiesce, type, level, withMemory, includeDevices, includeCpuState),
+                            vm,
+                            state -> {},
+                            vm));
             if (made.notes().contains(Snapshots.UNFLUSHED)) {
                 PrintWriter err = spec.commandLine().getErr();
                 err.println("warning: " + made.name() + " may lack recent writes, because the guest of " + vm

@@ -8,7 +8,7 @@ import java.util.Optional;
 /** Whether a node can serve requests for its cluster. */
 enum NodeState {
     STANDBY("this node is in no cluster: run 'stardust up' to create or join one"),
-    STARTING("this node is rejoining its cluster, which requires a majority of the voters"),
+    STARTING("this node is joining its cluster, which requires a majority of the voters"),
     NO_QUORUM("this node has no contact with a leader: start the nodes that are down, or check the network"),
     READY(null);
 
