@@ -54,14 +54,20 @@ public record ProcessMemory(long guestBytes, long otherBytes) {
 
     /** Returns the bytes of host memory that one guest's RAM uses in this process. */
     public static long here(GuestMemory guest) throws IOException {
-        long[] bytes = new long[1];
+        return ofSelf(guest).guestBytes();
+    }
+
+    /** Measures this process in one scan, but counts the RAM of only one guest. Internal: not part of the supported API. */
+    public static ProcessMemory ofSelf(GuestMemory guest) throws IOException {
+        long[] bytes = new long[2];
         List<MemoryBlock> blocks = guest.blocks();
         visit("self", (begin, name, share) -> {
+            bytes[1] += isGuest(name) ? 0 : share;
             for (MemoryBlock block : blocks) {
                 bytes[0] += begin >= block.address() && begin < block.address() + block.sizeBytes() ? share : 0;
             }
         });
-        return bytes[0];
+        return new ProcessMemory(bytes[0], bytes[1]);
     }
 
     public ProcessMemory plus(ProcessMemory other) {

@@ -31,12 +31,12 @@ final class MemoryReport {
             return Optional.empty();
         }
         try {
-            ProcessMemory worker = ProcessMemory.of(ProcessHandle.current().pid());
+            ProcessMemory worker = ProcessMemory.ofSelf(local.memory());
             ProcessMemory qemu =
                     machine instanceof QemuMachine other ? ProcessMemory.of(other.processId()) : ProcessMemory.NONE;
             Map<String, Long> bytes = Map.of(
                     "guest.bytes",
-                    ProcessMemory.here(local.memory()) + qemu.guestBytes(),
+                    worker.guestBytes() + qemu.guestBytes(),
                     "hypervisor.bytes",
                     qemu.otherBytes(),
                     "worker.bytes",
