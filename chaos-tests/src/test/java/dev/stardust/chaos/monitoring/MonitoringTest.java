@@ -9,6 +9,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
+import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
@@ -56,6 +57,7 @@ class MonitoringTest {
                 checkVmAndSnapshots();
                 checkMigrations();
                 checkExposition();
+                repeatRequest(nodes, prometheus);
                 checkQueries(prometheus);
                 checkLostQuorum(nodes);
                 prometheus.awaitData("ALERTS{alertname='StardustNoQuorum'}");
@@ -190,6 +192,14 @@ class MonitoringTest {
         assertEquals(
                 exported,
                 matches("\\| `stardust_(\\w+)`", Files.readString(Cli.home().resolve("docs/reference/metrics.md"))));
+    }
+
+    /** A route's series starts with its first request, so it has a rate only if another request follows a scrape. */
+    private static void repeatRequest(LocalCluster nodes, Prometheus prometheus) {
+        ApiClient api = nodes.client(nodes.members().get(0));
+        api.get("/volumes");
+        prometheus.awaitData("stardust_api_request_duration_seconds_count{route='GET /v1/volumes'}");
+        api.get("/volumes");
     }
 
     private static void checkQueries(Prometheus prometheus) throws IOException {
