@@ -1,6 +1,7 @@
 package dev.stardust.ops.api;
 
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.EventStream;
@@ -27,12 +28,8 @@ final class EventStreamWriter implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(EventStreamWriter.class);
 
-    private final ExecutorService threads =
-            new ThreadPoolExecutor(0, MAX_STREAMS, 10, TimeUnit.SECONDS, new SynchronousQueue<>(), task -> {
-                Thread thread = new Thread(task, "event-stream");
-                thread.setDaemon(true);
-                return thread;
-            });
+    private final ExecutorService threads = new ThreadPoolExecutor(
+            0, MAX_STREAMS, 10, TimeUnit.SECONDS, new SynchronousQueue<>(), Daemons.named("event-stream"));
 
     /** Starts writing. The result completes when the stream is closed. */
     CompletableFuture<Void> write(Context ctx, EventStream stream) {
