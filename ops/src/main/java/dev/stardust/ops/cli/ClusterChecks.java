@@ -60,7 +60,7 @@ final class ClusterChecks {
                 ? Finding.error(
                         "node",
                         "the node is " + host.state(),
-                        "stardust up  # on that host; if it is lost for good: stardust node rm " + host.name())
+                        "stardust up  # on that host; if it is permanently lost: stardust node rm " + host.name())
                 : Finding.warning(
                         "node",
                         "the host has not finished joining or leaving",
@@ -71,7 +71,7 @@ final class ClusterChecks {
         return Finding.error(
                 "quorum",
                 "no majority of the voters is reachable",
-                "stardust up  # on each stopped host; if they are lost for good: stardust cluster recover");
+                "stardust up  # on each stopped host; if they are permanently lost: stardust cluster recover");
     }
 
     static List<Finding> ofCluster(Nodes.Cluster cluster) {
