@@ -3,6 +3,7 @@ package dev.stardust.chunk.ring;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.chunk.store.RemoteTier;
 import dev.stardust.cluster.ring.HashRing;
 import dev.stardust.cluster.ring.RingView;
 import dev.stardust.cluster.stream.StreamTransport;
@@ -11,6 +12,7 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -50,6 +52,7 @@ public final class ChunkNode implements AutoCloseable {
     private final Set<Supply> supplies = ConcurrentHashMap.newKeySet();
     private final Map<String, Long> suspectSinceNs = new ConcurrentHashMap<>();
     private volatile Supplier<Set<String>> full = Set::of;
+    private volatile RemoteTier remote;
 
     /** Creates a node with the default timeout. */
     public ChunkNode(String host, ChunkStore store, StreamTransport transport, RingView ring, ChunkPeers peers) {
@@ -88,6 +91,16 @@ public final class ChunkNode implements AutoCloseable {
 
     Set<String> full() {
         return full.get();
+    }
+
+    /** Sets the tier below the hosts' stores. Internal: not part of the supported API. */
+    public void setRemote(RemoteTier tier) {
+        remote = tier;
+    }
+
+    /** Returns the tier below the hosts' stores. Internal: not part of the supported API. */
+    public Optional<RemoteTier> remote() {
+        return Optional.ofNullable(remote);
     }
 
     /** The actor that serves other hosts. */

@@ -2,27 +2,18 @@ package dev.stardust.chunk.ring;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
-import dev.stardust.chunk.manifest.DiskData;
-import dev.stardust.chunk.manifest.ImageImporter;
 import dev.stardust.chunk.manifest.Manifest;
-import dev.stardust.chunk.manifest.ManifestStore;
-import dev.stardust.chunk.manifest.PageRuns;
-import dev.stardust.chunk.manifest.Progress;
-import dev.stardust.chunk.manifest.RawFile;
+import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.store.ChunkMissingException;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.ChunkTier;
-import dev.stardust.cluster.protocol.Causes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.Collection;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -77,36 +68,19 @@ public final class RingTier implements ChunkTier {
         }
     }
 
-    private void await(Collection<ChunkId> ids) throws IOException {
-        try {
-            bring(ids).join();
-        } catch (CompletionException e) {
-            throw new IOException(Causes.text(e), Causes.of(e));
-        }
-    }
-
     /** Fetches all chunks of a manifest to this host and returns the manifest. Blocks. */
     public Manifest whole(ChunkId root) throws IOException {
-        Set<ChunkId> needed = new HashSet<>();
-        ManifestStore.forEach(root, this, needed::add);
-        await(needed);
-        return ManifestStore.read(root, this);
+        return ManifestFiles.fetch(this, root);
     }
 
     /** Writes the image that a manifest describes to a file, atomically. Blocks. */
     public void copy(ChunkId root, Path target) throws IOException {
-        PageRuns.materialise(whole(root), this, target);
+        ManifestFiles.copy(this, root, target);
     }
 
     /** Stores a file durably in the distributed store and returns its manifest's root id. Blocks. */
     public ChunkId keep(Path file) throws IOException {
-        try (DiskData data = RawFile.ofFile(file)) {
-            ChunkId root = new ImageImporter(this)
-                    .importImage(data, false, Progress.NONE)
-                    .root();
-            sync();
-            return root;
-        }
+        return ManifestFiles.store(this, file);
     }
 
     @Override

@@ -3,8 +3,10 @@ package dev.stardust.chunk.store;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.cluster.protocol.Causes;
 import java.io.IOException;
 import java.util.Collection;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 
 /**
@@ -20,6 +22,15 @@ public interface ChunkTier extends ChunkSource, ChunkSink, ChunkReader {
      * is meant for the user, and the chunks fetched so far are kept.
      */
     CompletionStage<?> bring(Collection<ChunkId> ids);
+
+    /** Like {@link #bring}, but blocks. */
+    default void await(Collection<ChunkId> ids) throws IOException {
+        try {
+            bring(ids).toCompletableFuture().join();
+        } catch (CompletionException e) {
+            throw new IOException(Causes.text(e), Causes.of(e));
+        }
+    }
 
     @Override
     default void read(ChunkId id, int rawLength, long address) throws IOException {

@@ -3,7 +3,7 @@ package dev.stardust.ops.member;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
-import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.scheduler.actor.DiskResize;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -142,7 +142,7 @@ public final class LargerDisks implements ResolvedSpec.Sizes {
     }
 
     private String make(CacheKey wanted) {
-        RingTier chunks = node.get().chunks().tier();
+        ChunkTier chunks = node.get().chunks().tier();
         try {
             ChunkId made = ManifestStore.write(
                     wanted.manifest() == null

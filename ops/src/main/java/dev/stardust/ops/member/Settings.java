@@ -20,6 +20,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The configuration of a node. Flags override environment variables ({@code STARDUST_PORT_BASE} for {@code
@@ -45,6 +46,7 @@ import java.util.stream.Collectors;
  * @param lazyFromBytes the size from which saved memory and bundles are loaded lazily
  * @param copyMibs the bandwidth limit for re-replicating chunks, in MiB/s; 0 disables re-replication
  * @param insecure whether other hosts may connect without TLS
+ * @param storage the storage options that are set, by flag; internal
  */
 public record Settings(
         Path data,
@@ -66,7 +68,10 @@ public record Settings(
         boolean trustedOnly,
         long lazyFromBytes,
         int copyMibs,
-        boolean insecure) {
+        boolean insecure,
+        Map<String, String> storage) {
+    private static final Set<String> STORAGE_FLAGS = Set.of("--l2-dir");
+
     private static final Set<String> FLAGS = Set.of(
             "--data",
             "--name",
@@ -115,6 +120,52 @@ public record Settings(
         }
     }
 
+    /** Creates settings without storage options. */
+    public Settings(
+            Path data,
+            String name,
+            String bind,
+            int portBase,
+            int memoryMib,
+            Path tokenFile,
+            boolean confine,
+            Nat nat,
+            int downtimeLimitMs,
+            int sharedMemoryMib,
+            Hypervisor hypervisor,
+            Accelerator accelerator,
+            Registries registries,
+            int zstdLevel,
+            int mtu,
+            boolean fastBoot,
+            boolean trustedOnly,
+            long lazyFromBytes,
+            int copyMibs,
+            boolean insecure) {
+        this(
+                data,
+                name,
+                bind,
+                portBase,
+                memoryMib,
+                tokenFile,
+                confine,
+                nat,
+                downtimeLimitMs,
+                sharedMemoryMib,
+                hypervisor,
+                accelerator,
+                registries,
+                zstdLevel,
+                mtu,
+                fastBoot,
+                trustedOnly,
+                lazyFromBytes,
+                copyMibs,
+                insecure,
+                Map.of());
+    }
+
     /** Reads the settings. Throws a {@link ClusterException} for an invalid value. */
     public static Settings parse(String[] args, Map<String, String> environment) throws IOException {
         Map<String, String> flags = flags(args);
@@ -129,6 +180,9 @@ public record Settings(
         boolean insecure =
                 value(flags, environment, file, "--insecure", "false").equals("true");
         requireAddress(bind, insecure);
+        Map<String, String> storage = new HashMap<>();
+        STORAGE_FLAGS.forEach(flag -> storage.put(flag, value(flags, environment, file, flag, "")));
+        storage.values().removeIf(String::isEmpty);
         return new Settings(
                 data,
                 value(flags, environment, file, "--name", defaultName()),
@@ -179,15 +233,20 @@ public record Settings(
                 onOrOff("--trusted-only", value(flags, environment, file, "--trusted-only", "off")),
                 lazyFrom(value(flags, environment, file, "--lazy-from-mib", "256")),
                 number("--copy-mibs", value(flags, environment, file, "--copy-mibs", "64")),
-                insecure);
+                insecure,
+                Map.copyOf(storage));
     }
 
     /** Returns the fields that {@code node.yaml} may set: every flag except {@code --data}. */
     public static Set<String> fields() {
-        return FLAGS.stream()
+        return allFlags()
                 .filter(flag -> !flag.equals("--data"))
                 .map(flag -> flag.substring(2))
                 .collect(Collectors.toUnmodifiableSet());
+    }
+
+    private static Stream<String> allFlags() {
+        return Stream.concat(FLAGS.stream(), STORAGE_FLAGS.stream());
     }
 
     /** Returns the environment variable for a field of {@code node.yaml}. */
@@ -236,9 +295,9 @@ public record Settings(
     private static Map<String, String> flags(String[] args) {
         Map<String, String> flags = new HashMap<>();
         for (int i = 0; i < args.length; i++) {
-            if (!FLAGS.contains(args[i])) {
+            if (allFlags().noneMatch(args[i]::equals)) {
                 throw usage("unknown flag " + args[i] + ". The valid flags are "
-                        + FLAGS.stream().sorted().toList());
+                        + allFlags().sorted().toList());
             }
             if (args[i].equals("--insecure")) {
                 flags.put(args[i], "true");

@@ -1,6 +1,7 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.manifest.ManifestFiles;
+import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.member.FileWork;
@@ -14,7 +15,7 @@ import java.nio.file.Path;
 /**
  * Copies a VM's kernel and initrd from host files into the chunk store, so that a bundle can include them. Calls block.
  */
-record BootFileStore(String host, RingTier chunks) {
+record BootFileStore(String host, ChunkTier chunks) {
 
     /** Returns the VM with {@link StoredBootFile}s in place of paths. */
     ResolvedSpec stored(ResolvedSpec vm) {
@@ -37,7 +38,7 @@ record BootFileStore(String host, RingTier chunks) {
                         "cannot pack " + file + ": a kernel or initrd in a bundle can have at most "
                                 + (PackedVm.MOST_BOOT_BYTES >> 20) + " MiB");
             }
-            return new StoredBootFile(chunks.keep(file).hex(), Hypervisors.isLinux(file));
+            return new StoredBootFile(ManifestFiles.store(chunks, file).hex(), Hypervisors.isLinux(file));
         });
     }
 }

@@ -5,7 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.chunk.ring.AsyncPermits;
-import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -164,7 +164,7 @@ final class BundleRoutes {
 
     private CompletionStage<Chunks> chunks(byte[] asked) {
         Member member = node.get();
-        RingTier ring = member.chunks().tier();
+        ChunkTier ring = member.chunks().tier();
         List<ChunkId> ids = FileWork.done(() -> ChunkBatch.asked(asked));
         return ring.bring(ids).thenCompose(here -> member.withFiles(() -> new Chunks(ChunkBatch.answer(ids, ring))));
     }

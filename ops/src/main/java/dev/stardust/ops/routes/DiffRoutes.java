@@ -4,9 +4,10 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.format.BadArchiveException;
 import dev.stardust.chunk.format.ExtFiles.Stamp;
 import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.AsyncPermits;
-import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.store.DiskFullException;
 import dev.stardust.chunk.store.FreeSpaceReserve;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -96,7 +97,7 @@ final class DiffRoutes {
     }
 
     private Diff compare(Map<String, String> before, Map<String, String> after) throws IOException {
-        RingTier ring = node.get().chunks().tier();
+        ChunkTier ring = node.get().chunks().tier();
         List<PartDiff> parts = new ArrayList<>();
         for (String name : keysOfBoth(before, after)) {
             if (before.containsKey(name) && after.containsKey(name)) {
@@ -109,7 +110,7 @@ final class DiffRoutes {
         return new Diff(parts);
     }
 
-    private PartDiff part(String name, ChunkId before, ChunkId after, RingTier ring) throws IOException {
+    private PartDiff part(String name, ChunkId before, ChunkId after, ChunkTier ring) throws IOException {
         Manifest was = ManifestStore.read(before, ring);
         Manifest is = ManifestStore.read(after, ring);
         long bytes = Math.max(is.bytesOtherThan(was), was.bytesOtherThan(is));
@@ -128,7 +129,7 @@ final class DiffRoutes {
         return new PartDiff(name, bytes, files.stream().limit(MAX_FILES).toList(), List.copyOf(notes));
     }
 
-    private Map<String, Stamp> files(ChunkId root, RingTier ring, Set<String> notes) throws IOException {
+    private Map<String, Stamp> files(ChunkId root, ChunkTier ring, Set<String> notes) throws IOException {
         try (TempDirectory work = TempDirectory.create(settings)) {
             if (FreeSpaceReserve.missing(
                             work.path(), ManifestStore.read(root, ring).dataBytes())
@@ -136,7 +137,7 @@ final class DiffRoutes {
                 throw new DiskFullException(work.path());
             }
             Path disk = work.path().resolve("disk");
-            ring.copy(root, disk);
+            ManifestFiles.copy(ring, root, disk);
             return DiskContents.files(disk, work.path(), notes::add);
         }
     }

@@ -53,8 +53,11 @@ public record HostEntry(
     /** Adds hotplug, guest garbage collection and partial snapshots. */
     public static final int HOTPLUG_LEVEL = 5;
 
+    /** The feature level of storage tiers, buckets, inline deduplication and encryption at rest. */
+    public static final int STORAGE_LEVEL = 6;
+
     /** The feature level of this version. */
-    public static final int LEVEL = HOTPLUG_LEVEL;
+    public static final int LEVEL = STORAGE_LEVEL;
 
     public HostEntry {
         hypervisors = hypervisors == null ? List.of(Hypervisor.KVM) : List.copyOf(hypervisors);

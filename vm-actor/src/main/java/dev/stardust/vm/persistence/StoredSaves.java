@@ -6,9 +6,10 @@ import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.manifest.ManifestStore;
-import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.store.ChunkSink;
+import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.cluster.security.KeyWrapper;
 import dev.stardust.hypervisor.machine.Resources;
@@ -26,11 +27,11 @@ import java.nio.file.Path;
 public final class StoredSaves {
     private static final int CHUNK_BYTES = FastCdc.MAX_CHUNK_BYTES;
 
-    private final RingTier chunks;
+    private final ChunkTier chunks;
     private final KeyWrapper keys;
     private final Path temporary;
 
-    public StoredSaves(RingTier chunks, KeyWrapper keys, Path temporary) {
+    public StoredSaves(ChunkTier chunks, KeyWrapper keys, Path temporary) {
         this.chunks = chunks;
         this.keys = keys;
         this.temporary = temporary;
@@ -84,7 +85,8 @@ public final class StoredSaves {
         }
         try (TemporaryDirectory work = TemporaryDirectory.in(Files.createDirectories(temporary), "memory-");
                 Resources opened = new Resources()) {
-            chunks.copy(ChunkId.ofHex(save.manifest()), work.path().resolve("old"));
+            ManifestFiles.copy(
+                    chunks, ChunkId.ofHex(save.manifest()), work.path().resolve("old"));
             NativeFile old = opened.add(NativeFile.openRead(work.path().resolve("old")));
             SaveReader reader = opened.add(new SaveReader(old, keys.unwrap(save.key(), save.manifest())));
             SaveReader.Save last = reader.last(save.sequence(), true);

@@ -1,7 +1,8 @@
 package dev.stardust.vm.secureboot;
 
+import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.manifest.Sha256;
-import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
@@ -42,10 +43,11 @@ public final class BootVerifier {
     private final BuildFiles files;
     private final Path efiVariables;
 
-    public BootVerifier(Catalog catalog, RingTier chunks, Path temporaryDirectory) {
+    public BootVerifier(Catalog catalog, ChunkTier chunks, Path temporaryDirectory) {
         this(
                 () -> catalog.current(),
-                new KernelSigners(chunks, (manifest, target) -> chunks.copy(manifest, target), temporaryDirectory),
+                new KernelSigners(
+                        chunks, (manifest, target) -> ManifestFiles.copy(chunks, manifest, target), temporaryDirectory),
                 new BuildFiles(System.getProperty("java.class.path")),
                 EFI_VARIABLES);
     }

@@ -10,8 +10,8 @@ import dev.stardust.chunk.manifest.PageRuns;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.manifest.RawFile;
 import dev.stardust.chunk.ring.ChunkNode;
-import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.store.ChunkSink;
+import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.ManifestVolume;
@@ -182,7 +182,7 @@ final class SnapshotWriter {
         if (spec.readOnly()) {
             return root;
         }
-        RingTier ring = chunks.tier();
+        ChunkTier ring = chunks.tier();
         if (export.layers() == null) {
             Manifest before = ManifestStore.read(root, ring);
             Path delta = export.folder().resolve("disk-" + index + ".delta");

@@ -1,8 +1,9 @@
 package dev.stardust.vm.start;
 
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.manifest.ManifestStore;
-import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.volume.ManifestVolume;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -33,10 +34,10 @@ final class BootFiles {
     private static final long MAX_KERNEL_BYTES = 54 << 20;
 
     private final LinuxFiles linuxFiles;
-    private final RingTier chunks;
+    private final ChunkTier chunks;
 
     /** @param linuxFolder directory for the kernels and initrds that VMs share */
-    BootFiles(Path linuxFolder, RingTier chunks) {
+    BootFiles(Path linuxFolder, ChunkTier chunks) {
         linuxFiles = new LinuxFiles(linuxFolder, chunks);
         this.chunks = chunks;
     }
@@ -106,7 +107,7 @@ final class BootFiles {
         if (stored.isPresent()) {
             Path copy = folder.resolve(what);
             Files.deleteIfExists(copy);
-            chunks.copy(ChunkId.ofHex(stored.get().manifest()), copy);
+            ManifestFiles.copy(chunks, ChunkId.ofHex(stored.get().manifest()), copy);
             return copy.toString();
         }
         Path source = Path.of(file);

@@ -3,10 +3,11 @@ package dev.stardust.vm.start;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.memory.SharedDisks;
-import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.DiskRebase;
 import dev.stardust.chunk.volume.ExtentMap;
@@ -33,7 +34,7 @@ import java.util.Optional;
  */
 public final class HostDisks {
     private final ChunkStore store;
-    private final RingTier chunks;
+    private final ChunkTier chunks;
     private final SharedDisks shared;
     private final DiskArrivals arrivals;
     private final PrefetchLists prefetchLists;
@@ -53,7 +54,7 @@ public final class HostDisks {
     public HostDisks(
             Path data,
             ChunkStore store,
-            RingTier chunks,
+            ChunkTier chunks,
             SharedDisks shared,
             DiskArrivals arrivals,
             PrefetchLists prefetchLists) {
@@ -179,7 +180,7 @@ public final class HostDisks {
 
     /** Writes the extent map of the disc in a VM's CD drive. */
     Path disc(String vm, Path folder, String manifest) throws IOException {
-        chunks.whole(ChunkId.ofHex(manifest)); // The CD drive does not support lazy loading.
+        ManifestFiles.fetch(chunks, ChunkId.ofHex(manifest)); // The CD drive does not support lazy loading.
         return Path.of(disk(vm, folder, "cd", new ResolvedSpec.Disk(manifest, true, DiskLimit.NONE))
                 .extents());
     }

@@ -5,7 +5,7 @@ import dev.stardust.chunk.arrival.MemoryArrival;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
-import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.vm.worker.ArrivingRam;
 import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
@@ -38,7 +38,7 @@ public final class LazyMemoryLoader implements AutoCloseable {
     /** A VM that has its own worker anyway benefits from lazy loading at a size that is smaller by this factor. */
     private static final int ALONE_DIVISOR = 8;
 
-    private final RingTier chunks;
+    private final ChunkTier chunks;
     private final PrefetchLists prefetchLists;
     private final Workers workers;
     private final long leastBytes;
@@ -51,7 +51,7 @@ public final class LazyMemoryLoader implements AutoCloseable {
      *
      * @param leastBytes a saved memory with fewer non-zero bytes is fetched completely before the VM starts
      */
-    public LazyMemoryLoader(RingTier chunks, PrefetchLists prefetchLists, Workers workers, long leastBytes) {
+    public LazyMemoryLoader(ChunkTier chunks, PrefetchLists prefetchLists, Workers workers, long leastBytes) {
         this.chunks = chunks;
         this.prefetchLists = prefetchLists;
         this.workers = workers;
@@ -59,7 +59,7 @@ public final class LazyMemoryLoader implements AutoCloseable {
     }
 
     /** Returns a loader that never loads lazily. */
-    public static LazyMemoryLoader none(RingTier chunks) {
+    public static LazyMemoryLoader none(ChunkTier chunks) {
         return new LazyMemoryLoader(chunks, null, null, Long.MAX_VALUE);
     }
 

@@ -2,7 +2,8 @@ package dev.stardust.vm.start;
 
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.manifest.ManifestFiles;
+import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.initramfs.Initramfs;
 import dev.stardust.vm.worker.FileTree;
@@ -29,12 +30,12 @@ final class LinuxFiles {
     private static final String MODULES = "lib/modules/";
 
     private final Path folder;
-    private final RingTier chunks;
+    private final ChunkTier chunks;
 
     /** The attributes of the files that this process has built. Only these are known to match the chunk store. */
     private final Map<Path, Map<String, Object>> built = new HashMap<>();
 
-    LinuxFiles(Path folder, RingTier chunks) {
+    LinuxFiles(Path folder, ChunkTier chunks) {
         this.folder = folder;
         this.chunks = chunks;
     }
@@ -44,7 +45,8 @@ final class LinuxFiles {
         return file(
                 "kernel-" + linux.kernel().manifest(),
                 verified,
-                target -> chunks.copy(ChunkId.ofHex(linux.kernel().manifest()), target));
+                target ->
+                        ManifestFiles.copy(chunks, ChunkId.ofHex(linux.kernel().manifest()), target));
     }
 
     /** Returns the initrd, with the guest agent added. */
@@ -101,7 +103,7 @@ final class LinuxFiles {
     private void withAgent(ImageLinux linux, Path target) throws IOException {
         Path agent = target.resolveSibling(target.getFileName() + ".agent");
         try {
-            chunks.copy(ChunkId.ofHex(linux.initrd().manifest()), target);
+            ManifestFiles.copy(chunks, ChunkId.ofHex(linux.initrd().manifest()), target);
             Initramfs.agentOnly(agent);
             try (OutputStream out = Files.newOutputStream(target, StandardOpenOption.APPEND)) {
                 long length = Files.size(target);
@@ -121,7 +123,7 @@ final class LinuxFiles {
         Path work = target.resolveSibling(target.getFileName() + ".modules");
         try {
             Path tar = Files.createDirectories(work).resolve("tar");
-            chunks.copy(ChunkId.ofHex(linux.modules().manifest()), tar);
+            ManifestFiles.copy(chunks, ChunkId.ofHex(linux.modules().manifest()), tar);
             Initramfs.own(unpack(tar, work), persistentMemory, target);
         } finally {
             FileTree.delete(work);

@@ -1,7 +1,7 @@
 package dev.stardust.vm.start;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
@@ -61,7 +61,7 @@ public final class MachineRequests {
     /** Creates the builder for the node with the data directory {@code data}. */
     public MachineRequests(
             Path data,
-            RingTier chunks,
+            ChunkTier chunks,
             SavedMemories memories,
             HostDisks disks,
             VmNetworks networks,

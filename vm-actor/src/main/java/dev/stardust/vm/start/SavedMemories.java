@@ -3,7 +3,8 @@ package dev.stardust.vm.start;
 import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
-import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.manifest.ManifestFiles;
+import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.machine.MachineState;
@@ -40,11 +41,11 @@ public final class SavedMemories {
     private static final int MAX_UNUSED = 8;
 
     private final Path folder;
-    private final RingTier chunks;
+    private final ChunkTier chunks;
 
     private final LazyMemoryLoader lazy;
 
-    public SavedMemories(Path folder, RingTier chunks, LazyMemoryLoader lazy) {
+    public SavedMemories(Path folder, ChunkTier chunks, LazyMemoryLoader lazy) {
         this.folder = folder;
         this.chunks = chunks;
         this.lazy = lazy;
@@ -62,7 +63,7 @@ public final class SavedMemories {
             Files.setLastModifiedTime(file, FileTime.from(Instant.now()));
         } else {
             Files.createDirectories(folder);
-            chunks.copy(ChunkId.ofHex(saved.memory()), file);
+            ManifestFiles.copy(chunks, ChunkId.ofHex(saved.memory()), file);
         }
         return file.toString();
     }
@@ -180,7 +181,8 @@ public final class SavedMemories {
      */
     MachineState state(SavedState saved, Hypervisor savedBy) throws IOException {
         ChunkId id = ChunkId.ofHex(saved.deviceState());
-        return new MachineState(savedBy.has(Capability.LARGE_STATE) ? whole(chunks.whole(id)) : chunks.fetch(id));
+        return new MachineState(
+                savedBy.has(Capability.LARGE_STATE) ? whole(ManifestFiles.fetch(chunks, id)) : chunks.fetch(id));
     }
 
     private byte[] whole(Manifest manifest) throws IOException {

@@ -6,9 +6,9 @@ import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
-import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.store.DurableFolder;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.volume.DeltaVolume;
@@ -58,7 +58,7 @@ public final class HostVolumes {
 
     private final Path folder;
     private final ChunkStore store;
-    private final RingTier chunks;
+    private final ChunkTier chunks;
     private final DiskArrivals arrivals;
 
     /**
@@ -67,7 +67,7 @@ public final class HostVolumes {
      * @param chunks the cluster's chunk store, which has the initial content of volumes that do not start empty
      * @param arrivals fetches that content to this host
      */
-    public HostVolumes(Path folder, ChunkStore store, RingTier chunks, DiskArrivals arrivals) {
+    public HostVolumes(Path folder, ChunkStore store, ChunkTier chunks, DiskArrivals arrivals) {
         this.folder = folder;
         this.store = store;
         this.chunks = chunks;

@@ -4,7 +4,7 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.ChunkNode;
-import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.store.WriterLease;
 import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.ManifestVolume;
@@ -257,7 +257,7 @@ public final class VolumeReplicator implements AutoCloseable {
     }
 
     private String store(Path file, String previous) throws IOException {
-        RingTier ring = chunks.tier();
+        ChunkTier ring = chunks.tier();
         try (InputStream writes = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
             ChunkId batch = WriteBatch.store(writes, ReplicaEntry.id(previous), ring);
             ring.sync();
@@ -291,7 +291,7 @@ public final class VolumeReplicator implements AutoCloseable {
         if (copy.batches() == 0) {
             return copy.base();
         }
-        RingTier ring = chunks.tier();
+        ChunkTier ring = chunks.tier();
         ChunkId root = ChunkId.ofHex(copy.base());
         Manifest base = ManifestStore.read(root, ring);
         Path delta = Files.createDirectories(temporary).resolve("fold-" + UUID.randomUUID());

@@ -1,0 +1,42 @@
+package dev.stardust.chunk.manifest;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.store.ChunkSink;
+import dev.stardust.chunk.store.ChunkTier;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.LinkedHashSet;
+import java.util.Set;
+
+/**
+ * Transfers whole files between a {@link ChunkTier} and this host. All methods block.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class ManifestFiles {
+    private ManifestFiles() {}
+
+    /** Fetches all chunks of a manifest to this host and returns the manifest. */
+    public static Manifest fetch(ChunkTier chunks, ChunkId root) throws IOException {
+        Set<ChunkId> needed = new LinkedHashSet<>();
+        ManifestStore.forEach(root, chunks, needed::add);
+        chunks.await(needed);
+        return ManifestStore.read(root, chunks);
+    }
+
+    /** Writes the content of a manifest to a file, atomically. */
+    public static void copy(ChunkTier chunks, ChunkId root, Path target) throws IOException {
+        PageRuns.materialise(fetch(chunks, root), chunks, target);
+    }
+
+    /** Stores a file durably and returns the id of its manifest. */
+    public static ChunkId store(ChunkSink chunks, Path file) throws IOException {
+        try (DiskData data = RawFile.ofFile(file)) {
+            ChunkId root = new ImageImporter(chunks)
+                    .importImage(data, false, Progress.NONE)
+                    .root();
+            chunks.sync();
+            return root;
+        }
+    }
+}
