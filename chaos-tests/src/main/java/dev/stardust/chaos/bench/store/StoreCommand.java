@@ -11,7 +11,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -21,7 +24,7 @@ import picocli.CommandLine.Option;
         name = "store",
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
-        footer = "  ./stardust bench store --parts tools --tools Stardust,borg",
+        footer = "  ./stardust bench store --only tools --tools Stardust,borg",
         description = "Measure the chunk store on Debian disk images, and compare it with borg, restic, casync,"
                 + " squashfs and zstd.")
 public final class StoreCommand implements Callable<Integer> {
@@ -41,12 +44,11 @@ public final class StoreCommand implements Callable<Integer> {
     private List<String> tools;
 
     @Option(
-            names = "--parts",
+            names = {"--only", "--parts"},
             paramLabel = "PARTS",
             split = ",",
-            defaultValue = "speeds,cuts,scrub,index,files,density,mixed,tools",
-            description = "Run only these parts, separated by commas: speeds, cuts, scrub, index, files, density,"
-                    + " mixed, tools (default: all).")
+            completionCandidates = PartNames.class,
+            description = "Run only these parts, separated by commas: ${COMPLETION-CANDIDATES} (default: all).")
     private List<String> parts;
 
     @Option(
@@ -79,46 +81,75 @@ public final class StoreCommand implements Callable<Integer> {
                     "Build N Debian images with different packages in the part 'mixed', at most 100 (default: 100).")
     private int bases;
 
+    /** A part of the benchmark, which adds its results to the report. */
+    @FunctionalInterface
+    private interface Part {
+        /** Runs the part in an empty directory, which is deleted afterwards. */
+        void run(Path folder, Report report) throws Exception;
+    }
+
+    /** Lists the parts for the help text. */
+    static final class PartNames implements Iterable<String> {
+        @Override
+        public Iterator<String> iterator() {
+            return new StoreCommand().allParts().keySet().iterator();
+        }
+    }
+
+    private Map<String, Part> allParts() {
+        Map<String, Part> all = new LinkedHashMap<>();
+        all.put("speeds", (folder, report) -> new CoreSpeeds(images().get(1)).addTo(report));
+        all.put("cuts", (folder, report) -> new ChunkSizePart(images()).addTo(report));
+        all.put("scrub", (folder, report) -> new ScrubPart(folder, images()).addTo(report));
+        all.put("index", (folder, report) -> new IndexPart(folder, chunks).addTo(report));
+        all.put("files", (folder, report) -> new FilesPart(folder, files).addTo(report));
+        all.put("density", (folder, report) -> new DensityPart(folder, images().get(1), clones).addTo(report));
+        all.put("mixed", (folder, report) -> new MixedPart(folder, cache(), bases).addTo(report));
+        all.put("tools", this::compareTools);
+        return all;
+    }
+
     @Override
-    public Integer call() throws IOException {
-        List<StoreTool> wanted = wanted();
-        String command = "./stardust bench store --rounds " + rounds + " --parts " + String.join(",", parts)
+    public Integer call() throws Exception {
+        Map<String, Part> all = allParts();
+        List<String> names = parts == null ? List.copyOf(all.keySet()) : parts;
+        for (String name : names) {
+            if (!all.containsKey(name)) {
+                throw new ToolException(
+                        ToolException.REFUSED,
+                        "unknown part '" + name + "'. Choose from: " + String.join(", ", all.keySet()));
+            }
+        }
+        if (names.contains("tools")) {
+            wanted(); // Reports a missing tool before the other parts have run.
+        }
+        String command = "./stardust bench store --rounds " + rounds + " --only " + String.join(",", names)
                 + (tools == null ? "" : " --tools " + String.join(",", tools));
         Report report = new Report("bench-store", "The chunk store compared with other tools", command, System.out);
         report.add(MachineDescription.text());
-        Path cache = BuildCache.folder().resolve("bench-store");
-        List<Path> images = new BenchImages(cache).make();
-        try (Teardown teardown = new Teardown()) {
-            // Use a real disk, as users would, not tmpfs.
-            Path folder = Files.createTempDirectory(BuildCache.folder(), "bench-");
-            teardown.add(() -> LocalCluster.deleteTree(folder));
-            if (parts.contains("speeds")) {
-                new CoreSpeeds(images.get(1)).addTo(report);
-            }
-            if (parts.contains("cuts")) {
-                new ChunkSizePart(images).addTo(report);
-            }
-            if (parts.contains("scrub")) {
-                new ScrubPart(folder.resolve("scrub"), images).addTo(report);
-            }
-            if (parts.contains("index")) {
-                new IndexPart(folder.resolve("many"), chunks).addTo(report);
-            }
-            if (parts.contains("files")) {
-                new FilesPart(folder.resolve("files"), files).addTo(report);
-            }
-            if (parts.contains("density")) {
-                new DensityPart(folder.resolve("density"), images.get(1), clones).addTo(report);
-            }
-            if (parts.contains("mixed")) {
-                new MixedPart(folder.resolve("mixed"), cache, bases).addTo(report);
-            }
-            if (parts.contains("tools")) {
-                new StoreRounds(images, folder, System.err).run(wanted, rounds).addTo(report);
+        for (String name : names) {
+            try (Teardown teardown = new Teardown()) {
+                // Use a real disk, as users would, not tmpfs.
+                Path folder = Files.createTempDirectory(Files.createDirectories(BuildCache.folder()), "bench-");
+                teardown.add(() -> LocalCluster.deleteTree(folder));
+                all.get(name).run(folder, report);
             }
         }
         report.write(Report.home());
         return 0;
+    }
+
+    private void compareTools(Path folder, Report report) throws IOException {
+        new StoreRounds(images(), folder, System.err).run(wanted(), rounds).addTo(report);
+    }
+
+    private static Path cache() {
+        return BuildCache.folder().resolve("bench-store");
+    }
+
+    /** Returns the Debian images, and builds them on first use. */
+    private static List<Path> images() throws IOException {
+        return new BenchImages(cache()).make();
     }
 
     private List<StoreTool> wanted() {
