@@ -41,4 +41,13 @@ public final class AtomicFile {
     public static void write(Path target, ByteBuffer direct) throws IOException {
         write(target, file -> file.write(0, NativeBuffer.addressOf(direct), direct.remaining()));
     }
+
+    /** Replaces {@code link} with a symbolic link. Internal: not part of the supported API. */
+    public static void link(Path link, Path target) throws IOException {
+        Path temporary = link.resolveSibling(link.getFileName() + ".tmp");
+        Files.deleteIfExists(temporary);
+        Files.createSymbolicLink(temporary, target);
+        Files.move(temporary, link, StandardCopyOption.ATOMIC_MOVE);
+        NativeFile.syncDirectory(link.toAbsolutePath().getParent());
+    }
 }

@@ -5,6 +5,7 @@ import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.StoredChunk;
+import dev.stardust.chunk.crypto.DataKey;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
@@ -21,6 +22,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.function.Consumer;
 import java.util.function.IntPredicate;
 
 /**
@@ -53,6 +55,9 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
 
     private final ReentrantLock collecting = new ReentrantLock();
 
+    private final ChunkMover mover;
+    private final TierReads reads = new TierReads();
+    private volatile Consumer<ChunkId> readListener = id -> {};
     private boolean closed;
     private volatile int zstdLevel = ChunkCodec.DEFAULT_LEVEL;
 
@@ -62,6 +67,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         quarantine = new Quarantine(folder);
         ledger = new SegmentLedger(folder, segmentBytes, opener, index, quarantine);
         segments = ledger.segments();
+        mover = new ChunkMover(this, index, ledger, life.writeLock());
     }
 
     /**
@@ -103,6 +109,45 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     /** The level that chunks are compressed with. */
     public int zstdLevel() {
         return zstdLevel;
+    }
+
+    /** Encrypts all new records, and unlocks the encrypted ones. Internal: not part of the supported API. */
+    public void encryptWith(DataKey key) throws IOException {
+        ledger.encryptWith(key);
+    }
+
+    /** Returns the key of {@link #encryptWith}. Internal: not part of the supported API. */
+    public Optional<DataKey> key() {
+        return segments.key();
+    }
+
+    /** Returns whether the store needs a key. Internal: not part of the supported API. */
+    public boolean isEncrypted() {
+        return segments.isEncrypted();
+    }
+
+    /** Returns the size of the unencrypted segments. Internal: not part of the supported API. */
+    public long plainBytes() {
+        return mover.plainBytes();
+    }
+
+    /** Internal: not part of the supported API. */
+    public ChunkMover mover() {
+        return mover;
+    }
+
+    /** Returns the host's read statistics. Internal: not part of the supported API. */
+    public TierReads reads() {
+        return reads;
+    }
+
+    /** Reports each chunk whose content this process reads. Internal: not part of the supported API. */
+    public void onRead(Consumer<ChunkId> listener) {
+        readListener = listener;
+    }
+
+    SegmentKeys keys() {
+        return segments.keys();
     }
 
     /** Returns the directory of the segment files. */
@@ -206,14 +251,23 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     /** Reads a chunk. A damaged chunk is quarantined, so that a later put can store a good copy. */
     private <T> T readOrQuarantine(Hit hit, Use<T> use) throws IOException {
         try {
-            return use.of(hit.read());
+            return use.of(hit.read(keys()));
         } catch (CorruptChunkException e) {
             quarantine(hit.segment.number(), hit.offset, ChunkIndex.fingerprint(hit.header.id()));
             throw e;
         }
     }
 
-    private void quarantine(int segment, int offset, long fingerprint) throws IOException {
+    /** Like {@link #readOrQuarantine}, and counts as a use of the chunk. */
+    private <T> T use(Hit hit, Use<T> use) throws IOException {
+        long startNs = System.nanoTime();
+        T result = readOrQuarantine(hit, use);
+        reads.record(SegmentDirectory.of(hit.segment.number()).level(), 1, System.nanoTime() - startNs);
+        readListener.accept(hit.header.id());
+        return result;
+    }
+
+    void quarantine(int segment, int offset, long fingerprint) throws IOException {
         quarantine.add(segment, offset);
         index.remove(fingerprint, ChunkIndex.place(segment, offset));
     }
@@ -227,7 +281,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         enter();
         try {
             Hit hit = find(id);
-            return hit == null ? Optional.empty() : Optional.of(readOrQuarantine(hit, ChunkCodec::decode));
+            return hit == null ? Optional.empty() : Optional.of(use(hit, ChunkCodec::decode));
         } finally {
             leave();
         }
@@ -245,7 +299,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
                 throw new CorruptChunkException(
                         "chunk " + id + " has " + hit.header.rawLength() + " bytes, not " + rawLength);
             }
-            readOrQuarantine(hit, chunk -> {
+            use(hit, chunk -> {
                 ChunkCodec.decode(chunk, address);
                 return chunk;
             });
@@ -335,7 +389,6 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
             if (!closed) {
                 closed = true;
                 try {
-                    ledger.syncActive();
                     segments.finish();
                 } finally {
                     segments.close();
@@ -419,9 +472,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
             throw new IOException("garbage collection is already running in this chunk store: wait for it to finish");
         }
         try {
-            enter();
-            leave();
-            return step.run();
+            return mover.locked(step);
         } finally {
             collecting.unlock();
         }
@@ -505,11 +556,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
             SegmentIndex records = has(segment) ? records(segment) : new SegmentIndex();
             List<ChunkId> ids = new ArrayList<>();
             for (int i = 0; i < records.count(); i++) {
-                SegmentFormat.Header head =
-                        RecordReader.local().header(segments.file(segment).file(), records.offset(i));
-                if (head != null) {
-                    ids.add(head.id());
-                }
+                ledger.idAt(segment, records.offset(i)).ifPresent(ids::add);
             }
             return ids;
         } finally {
@@ -519,7 +566,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
 
     /** For a {@link Sweeper}: starts a new segment, so that the current one can be swept. */
     void roll() throws IOException {
-        ledger.roll();
+        ledger.roll(segments.home());
     }
 
     /**
@@ -555,6 +602,11 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         }
     }
 
+    void requireOpen() throws IOException {
+        enter();
+        leave();
+    }
+
     private void enter() throws IOException {
         life.readLock().lock();
         if (closed) {
@@ -568,8 +620,9 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     }
 
     private record Hit(long place, SegmentFile segment, int offset, SegmentFormat.Header header) {
-        StoredChunk read() throws IOException {
-            return RecordReader.local().chunk(segment.file(), offset, header);
+        StoredChunk read(SegmentKeys keys) throws IOException {
+            RecordReader reader = RecordReader.local();
+            return reader.decode(header, reader.payload(segment.file(), offset, header), keys, segment.number());
         }
     }
 }

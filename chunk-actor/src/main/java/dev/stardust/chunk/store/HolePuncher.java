@@ -50,7 +50,7 @@ final class HolePuncher {
             return false;
         }
         try {
-            store.roll();
+            ledger.roll(SegmentDirectory.of(number));
             return true;
         } catch (DiskFullException e) {
             freedBytes += store.truncateGarbageTail();
@@ -60,35 +60,47 @@ final class HolePuncher {
 
     private void punch(int number) throws IOException {
         SegmentIndex records = store.records(number);
-        NativeFile file = ledger.segments().file(number).file();
         BitSet dead = new BitSet();
-        long rawBytes = 0;
-        long storedBytes = 0;
         for (int i = 0; i < records.count(); i++) {
-            if (index.removeUntouched(records.fingerprint(i), ChunkIndex.place(number, records.offset(i)))) {
-                dead.set(i);
-                SegmentFormat.Header head = RecordReader.local().header(file, records.offset(i));
-                rawBytes += head == null ? 0 : head.rawLength();
-                storedBytes += head == null ? 0 : head.storedLength();
-            }
+            dead.set(i, index.removeUntouched(records.fingerprint(i), ChunkIndex.place(number, records.offset(i))));
         }
-        liveBytes += records.storedBytes() - storedBytes;
-        freedBytes += storedBytes;
-        if (dead.cardinality() == records.count()) {
+        long freed = free(number, records, dead);
+        liveBytes += records.storedBytes() - freed;
+        freedBytes += freed;
+    }
+
+    /** Frees records that are no longer indexed, and returns their stored bytes. */
+    long free(int number, SegmentIndex records, BitSet dead) throws IOException {
+        // The snapshot of an active segment may lack the latest records.
+        if (dead.cardinality() == records.count()
+                && !ledger.isActive(number)
+                && store.records(number).count() == records.count()) {
             store.removeSegment(number, records);
             removedSegments++;
-        } else if (!dead.isEmpty()) {
-            // Erase the headers first: after a crash, a header in front of a hole would claim a chunk that no longer
-            // exists.
-            for (int i = dead.nextSetBit(0); i >= 0; i = dead.nextSetBit(i + 1)) {
-                file.punchHole(records.offset(i), SegmentFormat.RECORD_HEADER_BYTES);
-            }
-            file.sync();
-            for (int i = dead.nextSetBit(0); i >= 0; i = dead.nextSetBit(dead.nextClearBit(i))) {
-                int last = dead.nextClearBit(i) - 1;
-                file.punchHole(records.offset(i), records.offset(last) + records.recordBytes(last) - records.offset(i));
-            }
-            ledger.recordsPunched(number, records.without(dead, rawBytes, storedBytes), rawBytes, storedBytes);
+            return records.storedBytes();
         }
+        if (dead.isEmpty()) {
+            return 0;
+        }
+        NativeFile file = ledger.segments().file(number).file();
+        long rawBytes = 0;
+        long storedBytes = 0;
+        // Erase the headers first: after a crash, a header in front of a hole would claim a chunk that is gone.
+        for (int i = dead.nextSetBit(0); i >= 0; i = dead.nextSetBit(i + 1)) {
+            SegmentFormat.Header head = RecordReader.local().header(file, records.offset(i));
+            rawBytes += head == null ? 0 : head.rawLength();
+            storedBytes += head == null ? 0 : head.storedLength();
+            file.punchHole(records.offset(i), SegmentFormat.RECORD_HEADER_BYTES);
+        }
+        ledger.syncSegment(number);
+        for (int i = dead.nextSetBit(0); i >= 0; i = dead.nextSetBit(dead.nextClearBit(i))) {
+            int last = dead.nextClearBit(i) - 1;
+            // Starting right after the previous record also frees the block that is shared with an earlier hole.
+            SegmentFormat.Header previous = i == 0 ? null : RecordReader.local().header(file, records.offset(i - 1));
+            int start = previous == null ? records.offset(i) : records.offset(i - 1) + previous.recordBytes();
+            file.punchHole(start, records.offset(last) + records.recordBytes(last) - start);
+        }
+        ledger.recordsPunched(number, dead, rawBytes, storedBytes);
+        return storedBytes;
     }
 }

@@ -3,7 +3,6 @@ package dev.stardust.chunk.store;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
-import dev.stardust.chunk.chunk.StoredChunk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
@@ -42,9 +41,10 @@ final class Scrubber {
                 int offset = expected.offset(i);
                 if (index.contains(expected.fingerprint(i), ChunkIndex.place(segment, offset))) {
                     long before = disk.diskBytes();
-                    String wrong = check(disk, offset, expected.fingerprint(i));
+                    String wrong = check(disk, segment, offset, expected.fingerprint(i));
                     pace.took(disk.diskBytes() - before);
-                    if (wrong != null) {
+                    // A record that has moved to another tier meanwhile is not damaged.
+                    if (wrong != null && index.contains(expected.fingerprint(i), ChunkIndex.place(segment, offset))) {
                         here.add(new Damage(segment, offset, expected.fingerprint(i), wrong));
                     }
                 }
@@ -61,7 +61,7 @@ final class Scrubber {
     }
 
     /** Returns a description of the record's damage, or null if it is intact. */
-    private String check(DiskReader disk, int offset, long fingerprint) throws IOException {
+    String check(DiskReader disk, int segment, int offset, long fingerprint) throws IOException {
         records++;
         ByteBuffer bytes = disk.read(offset, SegmentFormat.MAX_RECORD_BYTES);
         if (bytes.remaining() < SegmentFormat.RECORD_HEADER_BYTES) {
@@ -89,7 +89,7 @@ final class Scrubber {
         }
         ByteBuffer stored = bytes.slice(SegmentFormat.RECORD_HEADER_BYTES, h.storedLength());
         try {
-            ChunkCodec.verify(new StoredChunk(id, h.rawLength(), h.compressed(), stored));
+            ChunkCodec.verify(RecordReader.local().decode(h, stored, store.keys(), segment));
             return null;
         } catch (CorruptChunkException e) {
             return e.getMessage();

@@ -5,6 +5,7 @@ import dev.stardust.chunk.chunk.NativeBuffer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.OptionalLong;
 import java.util.UUID;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -13,34 +14,39 @@ import org.slf4j.LoggerFactory;
 final class SegmentFile implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SegmentFile.class);
 
+    private final Path folder;
     private final int number;
     private final NativeFile file;
     private final UUID store;
+    private final OptionalLong keyId;
     private long end;
     private long damagedBytes;
 
-    private SegmentFile(int number, NativeFile file, UUID store, long end) {
+    private SegmentFile(Path folder, int number, NativeFile file, SegmentFormat.FileHeader header, long end) {
+        this.folder = folder;
         this.number = number;
         this.file = file;
-        this.store = store;
+        this.store = header.store();
+        this.keyId = header.keyId();
         this.end = end;
     }
 
     static Path path(Path folder, int number) {
-        return folder.resolve("%08d.seg".formatted(number));
+        return SegmentDirectory.of(number).path(folder).resolve("%08d.seg".formatted(number));
     }
 
     /** Creates an empty segment, durably. On an error, no file is left behind. */
-    static SegmentFile create(Path folder, int number, UUID store, FileOpener opener) throws IOException {
+    static SegmentFile create(Path folder, int number, SegmentFormat.FileHeader fields, FileOpener opener)
+            throws IOException {
         Path path = path(folder, number);
         NativeFile file = opener.create(path);
         try {
             NativeBuffer header = new NativeBuffer(SegmentFormat.HEADER_BYTES);
-            SegmentFormat.putFileHeader(header.buffer(), number, store);
+            SegmentFormat.putFileHeader(header.buffer(), number, fields);
             file.write(0, header.address(), SegmentFormat.HEADER_BYTES);
             file.sync();
-            NativeFile.syncDirectory(folder);
-            return new SegmentFile(number, file, store, SegmentFormat.HEADER_BYTES);
+            NativeFile.syncDirectory(path.getParent());
+            return new SegmentFile(folder, number, file, fields, SegmentFormat.HEADER_BYTES);
         } catch (IOException e) {
             file.close();
             Files.deleteIfExists(path);
@@ -52,7 +58,7 @@ final class SegmentFile implements AutoCloseable {
     static SegmentFile open(Path folder, int number, FileOpener opener) throws IOException {
         NativeFile file = opener.openWrite(path(folder, number));
         try {
-            return new SegmentFile(number, file, readHeader(file, number), file.size());
+            return new SegmentFile(folder, number, file, readHeader(file, number), file.size());
         } catch (IOException e) {
             file.close();
             throw e;
@@ -64,11 +70,11 @@ final class SegmentFile implements AutoCloseable {
      * headers and rewrites it.
      */
     SegmentIndex index() throws IOException {
-        Path folder = file.path().getParent();
+
         SegmentIndex index = SegmentIndex.read(folder, number, store, end);
         if (index == null) {
             index = new SegmentIndex();
-            new SegmentScanner(file, end, false).scan(index::add);
+            new SegmentScanner(file, end, false, isEncrypted()).scan(index::add);
             index.endAt(end);
             writeIndex(index);
         }
@@ -81,7 +87,7 @@ final class SegmentFile implements AutoCloseable {
      * runs recovery.
      */
     SegmentIndex newest() throws IOException {
-        SegmentIndex index = SegmentIndex.read(file.path().getParent(), number, store, end);
+        SegmentIndex index = SegmentIndex.read(folder, number, store, end);
         if (index == null) {
             return recover();
         }
@@ -95,7 +101,7 @@ final class SegmentFile implements AutoCloseable {
      */
     private SegmentIndex recover() throws IOException {
         SegmentIndex index = new SegmentIndex();
-        new SegmentScanner(file, end, true).scan(index::add);
+        new SegmentScanner(file, end, true, isEncrypted()).scan(index::add);
         damagedBytes = index.damagedBytes();
         cut(index.end());
         return index;
@@ -104,7 +110,7 @@ final class SegmentFile implements AutoCloseable {
     /** Truncates the segment, durably. */
     void cut(long newEnd) throws IOException {
         // Delete the index file: once the segment grows back to its old length, the stale index would look valid.
-        Files.deleteIfExists(SegmentIndex.path(file.path().getParent(), number));
+        Files.deleteIfExists(SegmentIndex.path(folder, number));
         NativeFile.syncDirectory(file.path().getParent());
         file.truncate(newEnd);
         file.sync();
@@ -114,7 +120,7 @@ final class SegmentFile implements AutoCloseable {
     /** Writes the segment's index file. The index is optional, so a full disk only causes a warning. */
     void writeIndex(SegmentIndex index) throws IOException {
         try {
-            index.write(file.path().getParent(), number, store);
+            index.write(folder, number, store);
         } catch (DiskFullException e) {
             LOG.warn(
                     "cannot write the index of segment {}, so it will be scanned when the chunk store is next"
@@ -129,7 +135,7 @@ final class SegmentFile implements AutoCloseable {
         return Files.size(path) < SegmentFormat.HEADER_BYTES;
     }
 
-    static UUID readHeader(NativeFile file, int number) throws IOException {
+    static SegmentFormat.FileHeader readHeader(NativeFile file, int number) throws IOException {
         NativeBuffer header = new NativeBuffer(SegmentFormat.HEADER_BYTES);
         if (file.readUpTo(0, header.address(), SegmentFormat.HEADER_BYTES) < SegmentFormat.HEADER_BYTES) {
             throw new CorruptChunkException(file.path() + " does not start with a segment header");
@@ -147,6 +153,14 @@ final class SegmentFile implements AutoCloseable {
 
     UUID store() {
         return store;
+    }
+
+    OptionalLong keyId() {
+        return keyId;
+    }
+
+    boolean isEncrypted() {
+        return keyId.isPresent();
     }
 
     long end() {

@@ -53,7 +53,7 @@ final class SegmentIndex {
     }
 
     static Path path(Path folder, int segment) {
-        return folder.resolve("%08d.idx".formatted(segment));
+        return SegmentDirectory.of(segment).path(folder).resolve("%08d.idx".formatted(segment));
     }
 
     /** Adds a record, which must follow all earlier ones. */
@@ -138,6 +138,11 @@ final class SegmentIndex {
 
     long fingerprint(int i) {
         return fingerprints[i];
+    }
+
+    /** Returns the number of the record at an offset; negative if there is none. */
+    int find(int offset) {
+        return Arrays.binarySearch(units, 0, count, offset / SegmentFormat.ALIGNMENT);
     }
 
     /** Where a record starts. */

@@ -3,8 +3,14 @@ package dev.stardust.chunk.store;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.StoredChunk;
+import dev.stardust.chunk.crypto.DataKey;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.IntPredicate;
 
 /** Serializes all changes to a chunk store's segments, and tracks their total size and how many appends are synced. */
 final class SegmentLedger {
@@ -15,7 +21,9 @@ final class SegmentLedger {
 
     private long appended;
     private long rawBytes;
-    private long storedBytes;
+
+    /** The stored bytes of each segment. */
+    private final Map<Integer, Long> storedBytes = new HashMap<>();
 
     SegmentLedger(Path folder, int segmentBytes, FileOpener opener, ChunkIndex index, Quarantine quarantine)
             throws IOException {
@@ -28,7 +36,7 @@ final class SegmentLedger {
     private final class Loader implements SegmentLog.Visitor {
         @Override
         public void expect(long records) {
-            index.reserve(records);
+            index.reserve(index.size() + records);
         }
 
         @Override
@@ -39,7 +47,7 @@ final class SegmentLedger {
                 }
             });
             rawBytes += found.rawBytes();
-            storedBytes += found.storedBytes();
+            storedBytes.put(number, found.storedBytes());
         }
     }
 
@@ -59,7 +67,7 @@ final class SegmentLedger {
         if (known.has(chunk.id())) {
             return 0;
         }
-        SegmentLog.Appended at = appendLocked(chunk);
+        SegmentLog.Appended at = appendLocked(segments.home(), chunk);
         index.add(ChunkIndex.fingerprint(chunk.id()), at.place());
         return at.recordBytes();
     }
@@ -70,23 +78,48 @@ final class SegmentLedger {
         if (h == null) {
             throw new CorruptChunkException("no valid chunk record at offset " + offset);
         }
-        SegmentLog.Appended at = appendLocked(RecordReader.local().chunk(from.file(), offset, h));
+        SegmentLog.Appended at = appendLocked(
+                segments.home(),
+                RecordReader.local().chunk(from.file(), offset, h.id(), segments.keys(), from.number()));
         index.move(ChunkIndex.fingerprint(h.id()), place, at.place());
         return at.recordBytes();
     }
 
-    private SegmentLog.Appended appendLocked(StoredChunk chunk) throws IOException {
+    /** Appends a second copy of a chunk without indexing it, and returns its place. */
+    synchronized long appendCopy(SegmentDirectory directory, StoredChunk chunk) throws IOException {
+        groupSync.check();
+        return appendLocked(directory, chunk).place();
+    }
+
+    synchronized void encryptWith(DataKey key) throws IOException {
+        segments.encryptWith(key);
+    }
+
+    /** Returns the stored bytes of the segments with matching numbers. */
+    synchronized long storedBytes(IntPredicate segment) {
+        return storedBytes.entrySet().stream()
+                .filter(each -> segment.test(each.getKey()))
+                .mapToLong(Map.Entry::getValue)
+                .sum();
+    }
+
+    private SegmentLog.Appended appendLocked(SegmentDirectory directory, StoredChunk chunk) throws IOException {
+        if (segments.isEncrypted()) {
+            var unused = segments.keys().dataKey(); // A missing key is not a failed disk.
+        }
         SegmentLog.Appended at;
         try {
-            at = segments.append(chunk);
+            at = segments.append(directory, chunk);
         } catch (DiskFullException e) {
             throw e;
         } catch (IOException e) {
-            groupSync.fail(e);
+            if (directory == segments.home()) {
+                groupSync.fail(e);
+            }
             throw e;
         }
         rawBytes += chunk.rawLength();
-        storedBytes += chunk.bytes().remaining();
+        storedBytes.merge(ChunkIndex.segment(at.place()), (long) at.storedBytes(), Long::sum);
         appended++;
         return at;
     }
@@ -95,15 +128,19 @@ final class SegmentLedger {
         return segments.records(number);
     }
 
-    synchronized void roll() throws IOException {
+    /** Starts a new segment unless nothing was written to the active one. */
+    synchronized void roll(SegmentDirectory directory) throws IOException {
         groupSync.check();
-        segments.rollIfWritten();
+        SegmentFile active = segments.active(directory);
+        if (active != null && active.end() > SegmentFormat.HEADER_BYTES) {
+            segments.roll(directory);
+        }
     }
 
     /** See {@link ChunkStore#truncateGarbageTail}. The caller must exclude readers. */
     synchronized long truncateGarbageTail() throws IOException {
         groupSync.check();
-        SegmentFile active = segments.active();
+        SegmentFile active = segments.active(segments.home());
         if (active == null || quarantine.containsAnyOf(active.number())) {
             return 0;
         }
@@ -128,7 +165,7 @@ final class SegmentLedger {
         SegmentIndex kept = records.first(keep, raw, stored);
         segments.cut(kept);
         rawBytes -= raw;
-        storedBytes -= stored;
+        storedBytes.merge(active.number(), -stored, Long::sum);
         return records.end() - kept.end();
     }
 
@@ -137,24 +174,29 @@ final class SegmentLedger {
         segments.remove(number);
         quarantine.forget(number);
         rawBytes -= records.rawBytes();
-        storedBytes -= records.storedBytes();
+        storedBytes.remove(number);
     }
 
     synchronized boolean isActive(int number) {
         return segments.isActive(number);
     }
 
-    /** Updates a full segment's index file and the totals after garbage collection has punched out records. */
-    synchronized void recordsPunched(int number, SegmentIndex rest, long goneRawBytes, long goneStoredBytes)
+    /** Updates a segment's index and the totals after records were punched out. */
+    synchronized void recordsPunched(int number, BitSet gone, long goneRawBytes, long goneStoredBytes)
             throws IOException {
-        segments.file(number).writeIndex(rest);
+        segments.setRecords(number, records(number).without(gone, goneRawBytes, goneStoredBytes));
         rawBytes -= goneRawBytes;
-        storedBytes -= goneStoredBytes;
+        storedBytes.merge(number, -goneStoredBytes, Long::sum);
     }
 
     synchronized StoreStats stats() {
         return new StoreStats(
-                index.size(), rawBytes, storedBytes, segments.count(), segments.damagedBytes(), index.bytes());
+                index.size(),
+                rawBytes,
+                storedBytes(number -> true),
+                segments.count(),
+                segments.damagedBytes(),
+                index.bytes());
     }
 
     /** Makes all earlier appends durable, without blocking new ones. */
@@ -166,6 +208,25 @@ final class SegmentLedger {
         groupSync.upTo(target);
     }
 
+    /** Syncs one segment. The kernel reports a failure only once, so it is recorded for the writers of new chunks. */
+    void syncSegment(int number) throws IOException {
+        try {
+            segments.file(number).sync();
+        } catch (IOException e) {
+            if (SegmentDirectory.of(number) == segments.home()) {
+                groupSync.fail(e);
+            }
+            throw e;
+        }
+    }
+
+    /** Returns the id of a record's chunk, or empty if the record is damaged or gone. */
+    Optional<ChunkId> idAt(int segment, int offset) throws IOException {
+        SegmentFile file = segments.file(segment);
+        return Optional.ofNullable(file == null ? null : RecordReader.local().header(file.file(), offset))
+                .map(SegmentFormat.Header::id);
+    }
+
     long syncs() {
         return groupSync.syncs();
     }
@@ -175,7 +236,7 @@ final class SegmentLedger {
         SegmentFile segment;
         long reached;
         synchronized (this) {
-            segment = segments.active();
+            segment = segments.active(segments.home());
             reached = appended;
         }
         if (segment != null) {

@@ -2,17 +2,22 @@ package dev.stardust.chunk.store;
 
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.chunk.StoredChunk;
+import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.hypervisor.libc.HostSystem;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The append-only log of a chunk store's segment files. Records are appended to the newest (active) segment. All older
- * segments are full and have an index file. Not thread safe, except for {@link #file} and {@link #damagedBytes}.
+ * The append-only log of a chunk store's segment files. Records are appended to the newest (active) segment of a
+ * directory. All older segments are full and have an index file. Callers serialize all changes and {@link #records}.
  */
 final class SegmentLog implements AutoCloseable {
     private final Path folder;
@@ -21,13 +26,17 @@ final class SegmentLog implements AutoCloseable {
     private final ConcurrentHashMap<Integer, SegmentFile> files = new ConcurrentHashMap<>();
     private final NativeBuffer record = new NativeBuffer(SegmentFormat.align(SegmentFormat.MAX_RECORD_BYTES));
     private UUID uuid;
-    private int next;
+    private final List<DirectoryLock> locks = new ArrayList<>();
 
-    /** The segment that receives appends; null while there is no segment. */
-    private SegmentFile active;
+    /** The newest segment of each directory. Only these receive appends. */
+    private final Map<SegmentDirectory, Tail> tails = new ConcurrentHashMap<>();
 
-    /** The records of the active segment. */
-    private SegmentIndex written = new SegmentIndex();
+    private volatile SegmentDirectory home = SegmentDirectory.MAIN;
+    private volatile Optional<DataKey> key = Optional.empty();
+    private volatile OptionalLong keyId = OptionalLong.empty();
+    private SegmentKeys keys;
+
+    private record Tail(SegmentFile file, SegmentIndex records) {}
 
     /** Receives each segment's index when the store is opened. */
     interface Visitor {
@@ -55,7 +64,22 @@ final class SegmentLog implements AutoCloseable {
     }
 
     private void load(Visitor visitor) throws IOException {
-        List<Integer> numbers = SegmentReader.list(folder);
+        for (SegmentDirectory directory : SegmentDirectory.values()) {
+            if (directory.isAttached(folder)) {
+                if (directory != SegmentDirectory.MAIN) {
+                    locks.add(directory.lock(folder));
+                }
+                load(directory, visitor);
+            }
+        }
+        if (uuid == null) {
+            uuid = UUID.randomUUID();
+        }
+        keys = new SegmentKeys(uuid, () -> key);
+    }
+
+    private void load(SegmentDirectory directory, Visitor visitor) throws IOException {
+        List<Integer> numbers = SegmentReader.list(directory.path(folder));
         if (!numbers.isEmpty()) {
             Path newest = SegmentFile.path(folder, numbers.get(numbers.size() - 1));
             if (SegmentFile.hasIncompleteHeader(newest)) {
@@ -76,18 +100,50 @@ final class SegmentLog implements AutoCloseable {
                 throw new IOException(file.file().path() + " belongs to another chunk store: move it away");
             }
             uuid = file.store();
-            next = number + 1;
+            if (file.isEncrypted()) {
+                keyId = file.keyId();
+            }
             boolean newest = i == numbers.size() - 1;
             SegmentIndex index = newest ? file.newest() : file.index();
             visitor.segment(number, index);
             if (newest) {
-                active = file;
-                written = index;
+                tails.put(directory, new Tail(file, index));
             }
         }
-        if (uuid == null) {
-            uuid = UUID.randomUUID();
+    }
+
+    SegmentKeys keys() {
+        return keys;
+    }
+
+    Optional<DataKey> key() {
+        return key;
+    }
+
+    boolean isEncrypted() {
+        return keyId.isPresent();
+    }
+
+    /** Sets the key. An encrypted segment is started at once, because it marks the store as encrypted. */
+    void encryptWith(DataKey next) throws IOException {
+        if (keyId.isPresent() && keyId.getAsLong() != next.id()) {
+            throw new IOException("the chunk store in " + folder
+                    + " is encrypted with another key: start the node with the keys of its own cluster");
         }
+        key = Optional.of(next);
+        keyId = OptionalLong.of(next.id());
+        if (files.values().stream().noneMatch(SegmentFile::isEncrypted)) {
+            roll(home);
+        }
+    }
+
+    /** Returns the directory that receives new chunks. */
+    SegmentDirectory home() {
+        return home;
+    }
+
+    void setHome(SegmentDirectory directory) {
+        home = directory;
     }
 
     /** Returns the store's id. */
@@ -115,11 +171,13 @@ final class SegmentLog implements AutoCloseable {
         if (file == null) {
             return new SegmentIndex();
         }
-        return file == active ? written.copy() : file.index();
+        return isActive(number)
+                ? tails.get(SegmentDirectory.of(number)).records().copy()
+                : file.index();
     }
 
     boolean isActive(int number) {
-        return files.get(number) == active;
+        return files.get(number) == active(SegmentDirectory.of(number));
     }
 
     /** Deletes a full segment, durably. It must have no readers. */
@@ -130,7 +188,7 @@ final class SegmentLog implements AutoCloseable {
             }
             Files.delete(SegmentFile.path(folder, number));
             Files.deleteIfExists(SegmentIndex.path(folder, number));
-            NativeFile.syncDirectory(folder);
+            NativeFile.syncDirectory(gone.file().path().getParent());
             if (HostSystem.IS_LINUX) {
                 gone.file()
                         .truncate(0); // Workers that have read the segment still hold it open, so deleting alone would
@@ -149,55 +207,65 @@ final class SegmentLog implements AutoCloseable {
      *
      * @throws DiskFullException if the disk is full; the log is then unchanged
      */
-    Appended append(StoredChunk chunk) throws IOException {
-        int length = SegmentFormat.putRecord(record.buffer(), chunk);
-        if (active == null || active.end() + length > segmentBytes) {
-            roll();
+    Appended append(SegmentDirectory directory, StoredChunk chunk) throws IOException {
+        int stored = chunk.bytes().remaining() + (isEncrypted() ? DataKey.OVERHEAD_BYTES : 0);
+        int length = SegmentFormat.align(SegmentFormat.RECORD_HEADER_BYTES + stored);
+        SegmentFile active = active(directory);
+        if (active == null || active.end() + length > segmentBytes || active.isEncrypted() != isEncrypted()) {
+            roll(directory);
+            active = active(directory);
         }
+        SegmentFormat.putRecord(record.buffer(), chunk, isEncrypted() ? keys.of(active.number()) : null);
         int offset = active.append(record.address(), length);
-        written.add(SegmentFormat.recordHeader(record.buffer()), offset);
-        return new Appended(ChunkIndex.place(active.number(), offset), length);
+        tails.get(directory).records().add(SegmentFormat.recordHeader(record.buffer()), offset);
+        return new Appended(ChunkIndex.place(active.number(), offset), length, stored);
     }
 
     /** The place and size of an appended record. */
-    record Appended(long place, int recordBytes) {}
+    record Appended(long place, int recordBytes, int storedBytes) {}
 
-    private void roll() throws IOException {
-        if (active != null) {
-            active.sync();
+    /** Starts a new segment in a directory. */
+    void roll(SegmentDirectory directory) throws IOException {
+        Tail full = tails.get(directory);
+        if (full != null) {
+            full.file().sync();
         }
-        SegmentFile created = SegmentFile.create(folder, next, uuid, opener);
-        if (active != null) {
-            active.writeIndex(written);
+        SegmentFile created = SegmentFile.create(
+                folder, directory.after(active(directory)), new SegmentFormat.FileHeader(uuid, keyId), opener);
+        if (full != null) {
+            full.file().writeIndex(full.records());
         }
-        next++;
         files.put(created.number(), created);
-        active = created;
-        written = new SegmentIndex();
+        tails.put(directory, new Tail(created, new SegmentIndex()));
     }
 
     /** Durably truncates the active segment after {@code kept}, a prefix of its records. */
     void cut(SegmentIndex kept) throws IOException {
-        active.cut(kept.end());
-        written = kept;
+        active(home).cut(kept.end());
+        tails.put(home, new Tail(active(home), kept));
     }
 
-    /** Starts a new segment unless the active one is empty. */
-    void rollIfWritten() throws IOException {
-        if (written.count() > 0) {
-            roll();
+    /** Records which of a segment's records remain after holes were punched. */
+    void setRecords(int number, SegmentIndex rest) throws IOException {
+        if (isActive(number)) {
+            Files.deleteIfExists(SegmentIndex.path(folder, number));
+            tails.put(SegmentDirectory.of(number), new Tail(file(number), rest));
+        } else {
+            file(number).writeIndex(rest);
         }
     }
 
-    /** Returns the segment that receives appends, or null while there is no segment. */
-    SegmentFile active() {
-        return active;
+    /** Returns the segment that receives a directory's appends, or null while there is none. */
+    SegmentFile active(SegmentDirectory directory) {
+        Tail tail = tails.get(directory);
+        return tail == null ? null : tail.file();
     }
 
-    /** Writes the active segment's index file, so that the next open need not scan it. The segment must be synced. */
+    /** Syncs the active segments and writes their index files, so that the next open need not scan them. */
     void finish() throws IOException {
-        if (active != null) {
-            active.writeIndex(written);
+        for (Tail tail : tails.values()) {
+            tail.file().sync();
+            tail.file().writeIndex(tail.records());
         }
     }
 
@@ -206,6 +274,9 @@ final class SegmentLog implements AutoCloseable {
     public void close() throws IOException {
         for (SegmentFile file : files.values()) {
             file.close();
+        }
+        for (DirectoryLock lock : locks) {
+            lock.close();
         }
     }
 }

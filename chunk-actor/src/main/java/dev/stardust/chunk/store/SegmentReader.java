@@ -4,6 +4,7 @@ import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.StoredChunk;
+import dev.stardust.chunk.crypto.DataKey;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -15,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Supplier;
 
 /**
  * Reads chunks from a chunk store's segments in a process that does not own the store, such as a worker. It takes no
@@ -27,10 +29,17 @@ public final class SegmentReader implements AutoCloseable {
     private final Path folder;
     private final UUID store;
     private final Map<Integer, NativeFile> files = new HashMap<>();
+    private final SegmentKeys keys;
     private boolean closed;
 
     /** Reads from the store with this id in {@code folder}; files are opened when first read from. */
     public SegmentReader(Path folder, UUID store) {
+        this(folder, store, Optional::empty);
+    }
+
+    /** Also reads encrypted segments. Internal: not part of the supported API. */
+    public SegmentReader(Path folder, UUID store, Supplier<Optional<DataKey>> key) {
+        keys = new SegmentKeys(store, key);
         this.folder = folder;
         this.store = store;
     }
@@ -50,7 +59,7 @@ public final class SegmentReader implements AutoCloseable {
      * @throws CorruptChunkException if the chunk is not at that location or is damaged
      */
     public void read(int segment, int offset, ChunkId id, int rawLength, long address) throws IOException {
-        StoredChunk chunk = RecordReader.local().chunk(file(segment), offset, id);
+        StoredChunk chunk = RecordReader.local().chunk(file(segment), offset, id, keys, segment);
         if (chunk.rawLength() != rawLength) {
             throw new CorruptChunkException("chunk " + id + " has " + chunk.rawLength() + " bytes, not " + rawLength);
         }
@@ -70,7 +79,7 @@ public final class SegmentReader implements AutoCloseable {
         if (open == null) {
             open = NativeFile.openRead(SegmentFile.path(folder, segment));
             try {
-                UUID found = SegmentFile.readHeader(open, segment);
+                UUID found = SegmentFile.readHeader(open, segment).store();
                 if (!found.equals(store)) {
                     throw new CorruptChunkException(
                             open.path() + " belongs to chunk store " + found + ", not " + store);

@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.Random;
 import java.util.UUID;
 import net.jqwik.api.ForAll;
@@ -57,14 +58,18 @@ class ChunkStoreDamageTest {
     @Test
     void aSegmentOfTheFirstReleaseIsRead() throws IOException {
         NativeBuffer header = new NativeBuffer(64);
-        SegmentFormat.putFileHeader(header.buffer(), 0, UUID.fromString("00112233-4455-6677-8899-aabbccddeeff"));
+        SegmentFormat.putFileHeader(
+                header.buffer(),
+                0,
+                new SegmentFormat.FileHeader(
+                        UUID.fromString("00112233-4455-6677-8899-aabbccddeeff"), OptionalLong.empty()));
         byte[] actual = new byte[64];
         header.buffer().get(0, actual);
         assertEquals(GOLDEN_HEADER, HexFormat.of().formatHex(actual));
         byte[] hello = "hello, chunk".getBytes(StandardCharsets.US_ASCII);
         ChunkId id = Blake3.hash(hello);
         NativeBuffer record = new NativeBuffer(72);
-        SegmentFormat.putRecord(record.buffer(), new StoredChunk(id, 12, false, ByteBuffer.wrap(hello)));
+        SegmentFormat.putRecord(record.buffer(), new StoredChunk(id, 12, false, ByteBuffer.wrap(hello)), null);
         byte[] actualRecord = new byte[72];
         record.buffer().get(0, actualRecord);
         assertEquals(GOLDEN_RECORD, HexFormat.of().formatHex(actualRecord));
@@ -169,12 +174,12 @@ class ChunkStoreDamageTest {
         NativeBuffer b = new NativeBuffer(64);
         byte[] bytes = Files.readAllBytes(segment(dir));
         NativeBuffer.copy(bytes, 0, b.address(), 64);
-        b.buffer().putInt(8, 2);
+        b.buffer().putInt(8, 3);
         b.buffer().putInt(60, SegmentFormat.crc(b.buffer(), 0, 60));
         NativeBuffer.copy(b.address(), bytes, 0, 64);
         Files.write(segment(dir), bytes);
         IOException e = assertThrows(UnsupportedVersionException.class, () -> ChunkStore.open(dir));
-        assertTrue(e.getMessage().contains("version 2"), e.getMessage());
+        assertTrue(e.getMessage().contains("version 3"), e.getMessage());
         assertArrayEquals(bytes, Files.readAllBytes(segment(dir)));
     }
 

@@ -38,7 +38,7 @@ class SegmentIndexTest {
     Path dir;
 
     private static SegmentFormat.Header header(long fingerprint) {
-        return new SegmentFormat.Header(new ChunkId(1, fingerprint, 3, 4), 13, 12, true, 0);
+        return new SegmentFormat.Header(new ChunkId(1, fingerprint, 3, 4), 13, 12, true, false, 0);
     }
 
     private static SegmentIndex one() {
