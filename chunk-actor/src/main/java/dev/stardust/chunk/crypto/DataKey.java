@@ -1,5 +1,7 @@
 package dev.stardust.chunk.crypto;
 
+import dev.stardust.chunk.chunk.NativeBuffer;
+import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
@@ -12,7 +14,7 @@ import javax.crypto.spec.SecretKeySpec;
 
 /**
  * A 256-bit key that encrypts stored data with AES-GCM, or from which other keys are derived. Nonces are random, so
- * each file or object needs a derived key of its own. Thread safe.
+ * each file or object needs a derived key of its own. Direct buffers are fastest. Thread safe.
  *
  * <p>Internal: not part of the supported API.
  */
@@ -32,6 +34,9 @@ public final class DataKey {
             throw new IllegalStateException(e);
         }
     });
+
+    private static final ThreadLocal<NativeCipher> NATIVE_GCM =
+            ThreadLocal.withInitial(() -> new NativeCipher(NativeCipher.GCM));
 
     private final SecretKeySpec secret;
 
@@ -73,6 +78,16 @@ public final class DataKey {
     public void encrypt(ByteBuffer plain, ByteBuffer out) {
         byte[] nonce = new byte[NONCE_BYTES];
         RANDOM.nextBytes(nonce);
+        if (isNative(plain, out)) {
+            int length = plain.remaining();
+            NativeCipher cipher = NATIVE_GCM.get();
+            cipher.init(true, encoded(), nonce);
+            cipher.update(take(plain, length), take(out.put(nonce), length), length);
+            cipher.writeTag(take(out, TAG_BYTES));
+            Reference.reachabilityFence(plain);
+            Reference.reachabilityFence(out);
+            return;
+        }
         try {
             cipher(Cipher.ENCRYPT_MODE, nonce).doFinal(plain, out.put(nonce));
         } catch (GeneralSecurityException e) {
@@ -87,6 +102,9 @@ public final class DataKey {
         }
         byte[] nonce = new byte[NONCE_BYTES];
         encrypted.get(nonce);
+        if (isNative(encrypted, out)) {
+            return decryptNatively(nonce, encrypted, out);
+        }
         try {
             cipher(Cipher.DECRYPT_MODE, nonce).doFinal(encrypted, out);
             return true;
@@ -95,6 +113,43 @@ public final class DataKey {
         } catch (GeneralSecurityException e) {
             throw new IllegalStateException(e);
         }
+    }
+
+    private boolean decryptNatively(byte[] nonce, ByteBuffer encrypted, ByteBuffer out) {
+        int length = encrypted.remaining() - TAG_BYTES;
+        long plain = take(out, length);
+        NativeCipher cipher = NATIVE_GCM.get();
+        cipher.init(false, encoded(), nonce);
+        cipher.update(take(encrypted, length), plain, length);
+        boolean valid = cipher.verifyTag(take(encrypted, TAG_BYTES));
+        if (!valid) {
+            NativeBuffer.zero(plain, length);
+            out.position(out.position() - length);
+        }
+        Reference.reachabilityFence(encrypted);
+        Reference.reachabilityFence(out);
+        return valid;
+    }
+
+    /** Returns whether the host has libcrypto. Without it, encryption is fast only in a JVM with the C2 compiler. */
+    public static boolean hasNativeCiphers() {
+        return NativeCipher.GCM != 0 && NativeCipher.XTS != 0;
+    }
+
+    /** Unlike the JDK, libcrypto does not support buffers that overlap. */
+    private static boolean isNative(ByteBuffer in, ByteBuffer out) {
+        return in.isDirect()
+                && out.isDirect()
+                && hasNativeCiphers()
+                && (NativeBuffer.addressOf(in) + in.remaining() <= NativeBuffer.addressOf(out)
+                        || NativeBuffer.addressOf(out) + out.remaining() <= NativeBuffer.addressOf(in));
+    }
+
+    /** Returns the address of a buffer's next bytes, and skips them. */
+    private static long take(ByteBuffer buffer, int length) {
+        long address = NativeBuffer.addressOf(buffer);
+        buffer.position(buffer.position() + length);
+        return address;
     }
 
     private Cipher cipher(int mode, byte[] nonce) throws GeneralSecurityException {

@@ -184,6 +184,18 @@ public class NativeFile implements AutoCloseable {
         return access.nextHole(position);
     }
 
+    /** Returns the file's length without its holes. */
+    public long dataBytes() throws IOException {
+        long size = size();
+        long bytes = 0;
+        for (long at = nextData(0); at < size; ) {
+            long end = Math.min(nextHole(at), size);
+            bytes += end - at;
+            at = nextData(end);
+        }
+        return bytes;
+    }
+
     @Override
     public void close() throws IOException {
         access.close();

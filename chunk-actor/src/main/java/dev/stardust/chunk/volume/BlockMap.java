@@ -12,7 +12,7 @@ import java.io.IOException;
  * loses nothing.
  */
 final class BlockMap {
-    private final NativeFile file;
+    private NativeFile file;
     private final DirtyBlocks present;
     private final DirtyBlocks changedPages;
     private final long[] sequences;
@@ -66,6 +66,11 @@ final class BlockMap {
     private long read(int p, int copy, NativeBuffer into) throws IOException {
         file.read(DeltaFormat.mapPosition(p, copy), into.address(), DeltaFormat.PAGE_BYTES);
         return DeltaFormat.mapSequence(into.buffer(), p);
+    }
+
+    /** Continues in a file with identical map pages. */
+    void moveTo(NativeFile copy) {
+        file = copy;
     }
 
     DirtyBlocks present() {

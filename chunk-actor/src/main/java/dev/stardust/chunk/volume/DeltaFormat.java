@@ -2,7 +2,12 @@ package dev.stardust.chunk.volume;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
+import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.chunk.crypto.FileKey;
+import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.store.UnsupportedVersionException;
+import java.io.IOException;
+import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
 
@@ -21,6 +26,8 @@ import java.util.zip.CRC32C;
  *     64  zeros
  *   4092  CRC32C of bytes 0..4091         from page 1+2m: the disk, sparse: block b at its offset in the disk
  * </pre>
+ *
+ * <p>Version 2 is encrypted. Its header has a {@link FileKey} at byte 64, and its data is {@link EncryptedData}.
  */
 final class DeltaFormat {
     static final int BLOCK_BYTES = 4096;
@@ -30,6 +37,8 @@ final class DeltaFormat {
 
     private static final long MAGIC = 0x5641544C45444453L;
     private static final int VERSION = 1;
+    private static final int ENCRYPTED_VERSION = 2;
+    private static final int KEY_AT = 64;
     private static final int MAP_MAGIC = 0x4D424453;
     private static final int HEADER_CRC_AT = 4092;
     private static final int MAP_CRC_AT = 28;
@@ -37,8 +46,12 @@ final class DeltaFormat {
 
     private DeltaFormat() {}
 
-    /** The fields of the file header. */
-    record Header(long sizeBytes, ChunkId baseManifest) {}
+    /** The fields of the file header. The key is null in a plain file. */
+    record Header(long sizeBytes, ChunkId baseManifest, FileKey key) {
+        long fileBytes() {
+            return dataPosition(sizeBytes) + (key == null ? sizeBytes : blocks(sizeBytes) * BLOCK_BYTES);
+        }
+    }
 
     static long blocks(long sizeBytes) {
         return (sizeBytes + BLOCK_BYTES - 1) / BLOCK_BYTES;
@@ -58,15 +71,32 @@ final class DeltaFormat {
         return PAGE_BYTES * (1 + 2L * mapPages(sizeBytes));
     }
 
-    static void putHeader(ByteBuffer b, long sizeBytes, ChunkId baseManifest) {
-        clear(b);
+    /** Writes the header of a new file, and sets the file's length. */
+    static void writeHeader(NativeFile file, Header header) throws IOException {
+        NativeBuffer page = new NativeBuffer(PAGE_BYTES);
+        ByteBuffer b = page.buffer();
+        long sizeBytes = header.sizeBytes();
         b.putLong(0, MAGIC);
-        b.putInt(8, VERSION);
+        b.putInt(8, header.key() == null ? VERSION : ENCRYPTED_VERSION);
         b.putInt(12, BLOCK_BYTES);
         b.putLong(16, sizeBytes);
         b.putInt(24, mapPages(sizeBytes));
-        baseManifest.put(b, 32);
+        header.baseManifest().put(b, 32);
+        if (header.key() != null) {
+            header.key().put(b, KEY_AT);
+        }
         b.putInt(HEADER_CRC_AT, crc(b, HEADER_CRC_AT));
+        file.write(0, page.address(), PAGE_BYTES);
+        Reference.reachabilityFence(page);
+        file.truncate(header.fileBytes());
+    }
+
+    static Header header(NativeFile file) throws IOException {
+        NativeBuffer page = new NativeBuffer(PAGE_BYTES);
+        if (file.readUpTo(0, page.address(), PAGE_BYTES) < PAGE_BYTES) {
+            throw new CorruptChunkException(file.path() + " is not a disk delta file");
+        }
+        return header(page.buffer(), file.path());
     }
 
     static Header header(ByteBuffer b, Object file) throws CorruptChunkException, UnsupportedVersionException {
@@ -76,7 +106,10 @@ final class DeltaFormat {
         if (b.getInt(HEADER_CRC_AT) != crc(b, HEADER_CRC_AT)) {
             throw new CorruptChunkException(file + " is damaged: its header has a wrong checksum");
         }
-        UnsupportedVersionException.check(file, b.getInt(8), VERSION);
+        boolean encrypted = b.getInt(8) != VERSION;
+        if (encrypted) {
+            UnsupportedVersionException.check(file, b.getInt(8), ENCRYPTED_VERSION);
+        }
         long size = b.getLong(16);
         if (b.getInt(12) != BLOCK_BYTES
                 || size < 1
@@ -84,7 +117,7 @@ final class DeltaFormat {
                 || b.getInt(24) != mapPages(size)) {
             throw new CorruptChunkException(file + " is damaged: its header is inconsistent");
         }
-        return new Header(size, ChunkId.get(b, 32));
+        return new Header(size, ChunkId.get(b, 32), encrypted ? FileKey.get(b, KEY_AT) : null);
     }
 
     /** Makes map page {@code page} from the bitmap of all blocks. */

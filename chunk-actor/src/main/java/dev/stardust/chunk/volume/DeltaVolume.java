@@ -3,6 +3,8 @@ package dev.stardust.chunk.volume;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.chunk.crypto.FileKey;
+import dev.stardust.chunk.crypto.Keyring;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.AtomicFile;
 import dev.stardust.chunk.store.DiskFullException;
@@ -13,6 +15,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongConsumer;
 
 /**
@@ -22,7 +25,7 @@ import java.util.function.LongConsumer;
  * <p>{@link #flush()} syncs the data first and then the block map. Writes before a flush are durable. After a crash,
  * later writes read as either the old or the new data, as on any disk. After a failed sync, the volume accepts no more
  * writes. Blocks have no checksum, because they are overwritten in place; they get one when they are sealed into
- * chunks. Thread safe.
+ * chunks. A new file is encrypted if the {@link Keyring} has a key for its directory. Thread safe.
  */
 public final class DeltaVolume implements Volume {
     /** Bytes of a block. */
@@ -31,7 +34,15 @@ public final class DeltaVolume implements Volume {
     /** The maximum size of a writable disk. */
     public static final long MAX_SIZE_BYTES = Manifest.MAX_SIZE_BYTES / 16;
 
-    private final NativeFile file;
+    private static final long LOCK_WAIT_NS = 2_000_000_000L;
+    private static final long LOCK_RETRY_NS = 5_000_000;
+
+    private NativeFile file;
+    private DeltaData data;
+
+    /** Null unless the file is being encrypted. */
+    private DeltaEncryption encryption;
+
     private Volume base;
     private final long sizeBytes;
     private final long dataPosition;
@@ -46,12 +57,16 @@ public final class DeltaVolume implements Volume {
     private boolean closed;
     private IOException failure;
 
-    private DeltaVolume(NativeFile file, Volume base, BlockMap map) {
+    private DeltaVolume(NativeFile file, Volume base, ChunkId baseManifest, boolean writable) throws IOException {
         this.file = file;
         this.base = base;
-        this.map = map;
         sizeBytes = base.sizeBytes();
         dataPosition = DeltaFormat.dataPosition(sizeBytes);
+        FileKey key = checkHeader(file, sizeBytes, baseManifest).key();
+        data = key == null
+                ? new DeltaData.Plain(file, dataPosition)
+                : new EncryptedData(file, dataPosition, key.resolve(file.path()));
+        map = BlockMap.open(file, sizeBytes, writable);
     }
 
     /**
@@ -82,15 +97,19 @@ public final class DeltaVolume implements Volume {
         }
         NativeFile file = opener.open(path);
         try {
-            if (!file.tryLock()) {
+            if (!lock(file, true)) {
                 throw new IOException(path + " is in use: another VM or command has this disk open");
             }
-            checkHeader(file, size, baseManifest);
-            return new DeltaVolume(file, base, BlockMap.open(file, size, true));
+            DeltaEncryption.cancel(path);
+            if (Keyring.of(path).isEmpty() || DeltaFormat.header(file).key() != null || DeltaEncryption.isPlain(path)) {
+                return new DeltaVolume(file, base, baseManifest, true);
+            }
         } catch (IOException e) {
             file.close();
             throw e;
         }
+        file.close(); // Its encrypted copy replaced it before it was locked.
+        return open(path, base, baseManifest, opener);
     }
 
     /** Opens a frozen delta file without locking it. Closing the volume closes the base. */
@@ -112,7 +131,7 @@ public final class DeltaVolume implements Volume {
     public static DeltaVolume openReadOnly(Path path, Volume base, ChunkId baseManifest) throws IOException {
         NativeFile file = NativeFile.openRead(path);
         try {
-            if (!file.tryLockShared()) {
+            if (!lock(file, false)) {
                 throw new IOException(path + " is in use: another VM or command has this disk open for writing");
             }
             return readOnly(file, base, baseManifest);
@@ -129,33 +148,41 @@ public final class DeltaVolume implements Volume {
     }
 
     private static DeltaVolume readOnly(NativeFile file, Volume base, ChunkId baseManifest) throws IOException {
-        checkHeader(file, base.sizeBytes(), baseManifest);
-        return new DeltaVolume(file, base, BlockMap.open(file, base.sizeBytes(), false));
+        return new DeltaVolume(file, base, baseManifest, false);
+    }
+
+    /** The node locks a file briefly at the start and the end of its encryption. */
+    private static boolean lock(NativeFile file, boolean exclusive) throws IOException {
+        long endNs = System.nanoTime() + LOCK_WAIT_NS;
+        while (!(exclusive ? file.tryLock() : file.tryLockShared())) {
+            if (Keyring.of(file.path()).isEmpty() || System.nanoTime() - endNs > 0) {
+                return false;
+            }
+            LockSupport.parkNanos(LOCK_RETRY_NS);
+        }
+        return true;
     }
 
     private static void create(Path path, long size, ChunkId baseManifest) throws IOException {
-        NativeBuffer header = new NativeBuffer(DeltaFormat.PAGE_BYTES);
-        DeltaFormat.putHeader(header.buffer(), size, baseManifest);
         AtomicFile.write(path, file -> {
-            file.write(0, header.address(), DeltaFormat.PAGE_BYTES);
+            DeltaFormat.writeHeader(
+                    file,
+                    new DeltaFormat.Header(
+                            size, baseManifest, FileKey.forNew(path).orElse(null)));
             BlockMap.create(file, size);
-            file.truncate(DeltaFormat.dataPosition(size) + size);
         });
     }
 
-    private static void checkHeader(NativeFile file, long size, ChunkId baseManifest) throws IOException {
-        NativeBuffer header = new NativeBuffer(DeltaFormat.PAGE_BYTES);
-        if (file.readUpTo(0, header.address(), DeltaFormat.PAGE_BYTES) < DeltaFormat.PAGE_BYTES) {
-            throw new CorruptChunkException(file.path() + " is not a disk delta file");
-        }
-        DeltaFormat.Header h = DeltaFormat.header(header.buffer(), file.path());
+    private static DeltaFormat.Header checkHeader(NativeFile file, long size, ChunkId baseManifest) throws IOException {
+        DeltaFormat.Header h = DeltaFormat.header(file);
         if (h.sizeBytes() != size || (baseManifest != null && !h.baseManifest().equals(baseManifest))) {
             throw new CorruptChunkException(file.path() + " belongs to base " + h.baseManifest() + " of "
                     + h.sizeBytes() + " bytes, not to " + baseManifest + " of " + size);
         }
-        if (file.size() < DeltaFormat.dataPosition(size) + size) {
+        if (file.size() < h.fileBytes()) {
             throw new CorruptChunkException(file.path() + " is truncated");
         }
+        return h;
     }
 
     @Override
@@ -174,7 +201,7 @@ public final class DeltaVolume implements Volume {
             long next = here ? map.present().nextAbsent(b) : map.present().next(b);
             int n = (int) (Math.min(end, next * BLOCK_BYTES) - at);
             if (here) {
-                file.read(dataPosition + at, address + (at - offset), n);
+                data.read(at, address + (at - offset), n);
             } else {
                 base.read(at, address + (at - offset), n);
             }
@@ -192,8 +219,8 @@ public final class DeltaVolume implements Volume {
         }
         long n = Math.min(length, map.present().nextAbsent(b) * BLOCK_BYTES - offset);
         long at = dataPosition + offset;
-        long data = file.nextData(at);
-        return data > at ? -Math.min(n, data - at) : Math.min(n, file.nextHole(at) - at);
+        long next = file.nextData(at);
+        return next > at ? -Math.min(n, next - at) : Math.min(n, file.nextHole(at) - at);
     }
 
     @Override
@@ -205,7 +232,7 @@ public final class DeltaVolume implements Volume {
                 headroom.check(file);
             }
             copyUpEdges(offset, length);
-            file.write(dataPosition + offset, address, length);
+            writeData(offset, address, length);
             noteWritten(offset, length);
         }
     }
@@ -217,7 +244,7 @@ public final class DeltaVolume implements Volume {
         checkWritable();
         if (length > 0) {
             copyUpEdges(offset, length);
-            file.punchHole(dataPosition + offset, length);
+            zeroData(offset, length);
             noteWritten(offset, length);
         }
     }
@@ -231,6 +258,64 @@ public final class DeltaVolume implements Volume {
         }
         if (end % BLOCK_BYTES != 0 && end != sizeBytes) {
             copyUp((end - 1) / BLOCK_BYTES);
+        }
+    }
+
+    private void writeData(long offset, long address, int length) throws IOException {
+        data.write(offset, address, length);
+        if (encryption != null) {
+            encryption.changed(offset, length, false);
+        }
+    }
+
+    private void zeroData(long offset, long length) throws IOException {
+        data.zero(offset, length);
+        if (encryption != null) {
+            encryption.changed(offset, length, true);
+        }
+    }
+
+    /**
+     * Does one short step of encrypting a plain file. Returns false if there was nothing to do.
+     *
+     * @param path the file's present name
+     */
+    synchronized boolean encryptSome(Path path) throws IOException {
+        if (closed || data instanceof EncryptedData) {
+            return false;
+        }
+        checkWritable();
+        try {
+            encryption = encryption == null ? new DeltaEncryption(path, file) : encryption;
+            if (!encryption.copySome()) {
+                switchToEncrypted(path);
+            }
+            return true;
+        } catch (IOException e) {
+            stopEncryption();
+            throw e;
+        }
+    }
+
+    private void switchToEncrypted(Path path) throws IOException {
+        NativeFile plain = file;
+        file = encryption.commit();
+        data = encryption.data();
+        map.moveTo(file);
+        encryption = null;
+        try (plain) {
+            NativeFile.syncDirectory(path.getParent());
+        } catch (IOException e) {
+            failure = e; // A crash could bring the plain file back, without later writes.
+            throw e;
+        }
+    }
+
+    private void stopEncryption() throws IOException {
+        DeltaEncryption stopped = encryption;
+        encryption = null;
+        if (stopped != null) {
+            stopped.close();
         }
     }
 
@@ -254,7 +339,7 @@ public final class DeltaVolume implements Volume {
             long at = b * BLOCK_BYTES;
             int n = (int) Math.min(BLOCK_BYTES, sizeBytes - at);
             base.read(at, block.address(), n);
-            file.write(dataPosition + at, block.address(), n);
+            writeData(at, block.address(), n);
             map.add(b, b + 1);
         }
     }
@@ -297,7 +382,7 @@ public final class DeltaVolume implements Volume {
         // Punch the holes only after the durable map no longer lists the blocks.
         for (BlockRange r : ranges) {
             long at = r.from() * BLOCK_BYTES;
-            file.punchHole(dataPosition + at, Math.min(r.to() * BLOCK_BYTES, sizeBytes) - at);
+            zeroData(at, Math.min(r.to() * BLOCK_BYTES, sizeBytes) - at);
         }
     }
 
@@ -352,7 +437,7 @@ public final class DeltaVolume implements Volume {
         file.sync(); // Makes the previous commit's second copies durable before this commit overwrites the first
         // copies.
         map.commit();
-        file.punchHole(dataPosition, sizeBytes);
+        zeroData(0, sizeBytes);
     }
 
     /**
@@ -430,6 +515,7 @@ public final class DeltaVolume implements Volume {
         } finally {
             closed = true;
             file.close();
+            stopEncryption();
         }
     }
 

@@ -1,6 +1,7 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.chunk.crypto.Keyring;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.Daemons;
@@ -137,13 +138,16 @@ public final class LeftMemories implements AutoCloseable {
     }
 
     /**
-     * Caches a machine's memory if there is enough space. The copy of a running machine is not consistent. Never fails.
+     * Caches a machine's memory if there is enough space and the host is not encrypted.
+     * The copy of a running machine is not consistent. Never fails.
      */
     public CompletionStage<?> keep(ResolvedSpec vm, RemoteMachine machine) {
         Path written = host.folder(vm.name()).resolve("left");
         return host.blocking()
-                .get(() ->
-                        !hasSecrets(vm) && vm.memoryMib() <= LARGEST_MIB && (long) vm.memoryMib() << 20 <= capacity())
+                .get(() -> Keyring.of(folder).isEmpty()
+                        && !hasSecrets(vm)
+                        && vm.memoryMib() <= LARGEST_MIB
+                        && (long) vm.memoryMib() << 20 <= capacity())
                 .thenCompose(fits -> !fits
                         ? CompletableFuture.completedStage(null)
                         : machine.request(BaseExport.OWN, Map.of("folder", written.toString()), WRITE_LIMIT)
@@ -335,14 +339,7 @@ public final class LeftMemories implements AutoCloseable {
     /** Excludes holes, such as the VM's unused memory headroom. */
     private static long dataBytes(Path path) throws IOException {
         try (NativeFile file = NativeFile.openRead(path)) {
-            long size = file.size();
-            long bytes = 0;
-            for (long at = file.nextData(0); at < size; ) {
-                long end = Math.min(file.nextHole(at), size);
-                bytes += end - at;
-                at = file.nextData(end);
-            }
-            return bytes;
+            return file.dataBytes();
         }
     }
 

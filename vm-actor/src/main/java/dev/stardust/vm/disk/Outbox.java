@@ -1,7 +1,6 @@
 package dev.stardust.vm.disk;
 
 import dev.stardust.chunk.chunk.NativeBuffer;
-import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.volume.Volume;
 import dev.stardust.chunk.volume.WriteBatch;
 import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
@@ -41,7 +40,7 @@ public final class Outbox implements AutoCloseable {
     private final Path filling;
     private final DiskEvents events;
     private final NativeBuffer head = new NativeBuffer(WriteBatch.HEAD_BYTES);
-    private NativeFile file;
+    private OutboxFile file;
     private long bytes;
 
     /** Until this time, writes wait so that a flush that timed out can be retried first. */
@@ -62,22 +61,19 @@ public final class Outbox implements AutoCloseable {
             int n = Math.min(FULL_BYTES, length - done);
             makeRoom();
             volume.write(offset + done, address + done, n);
-            putHead(offset + done, n, false);
-            file.write(bytes + WriteBatch.HEAD_BYTES, address + done, n);
-            bytes += WriteBatch.HEAD_BYTES + (long) n;
+            bytes = file.write(putHead(offset + done, n, false), address + done, n);
         }
     }
 
     synchronized void zero(long offset, long length) throws IOException {
         makeRoom();
         volume.zero(offset, length);
-        putHead(offset, length, true);
-        bytes += WriteBatch.HEAD_BYTES;
+        bytes = putHead(offset, length, true);
     }
 
-    private void putHead(long offset, long length, boolean zeros) throws IOException {
+    private long putHead(long offset, long length, boolean zeros) throws IOException {
         WriteBatch.putHead(head.buffer(), offset, length, zeros);
-        file.write(bytes, head.address(), WriteBatch.HEAD_BYTES);
+        return file.write(bytes, head.address(), WriteBatch.HEAD_BYTES);
     }
 
     private void makeRoom() throws IOException {
@@ -88,8 +84,7 @@ public final class Outbox implements AutoCloseable {
             handOver(System.nanoTime() + REQUEST_TIMEOUT_NS);
         }
         if (file == null) {
-            Files.deleteIfExists(filling);
-            file = NativeFile.create(filling);
+            file = new OutboxFile(filling);
         }
     }
 
@@ -105,6 +100,15 @@ public final class Outbox implements AutoCloseable {
         } catch (BackendWaitException e) {
             flushFirstNs = System.nanoTime() + USUAL_NS;
             throw e;
+        }
+    }
+
+    /** Leaves no file behind that was created before the worker had the data key. */
+    synchronized void handOverPlain() throws IOException {
+        if (file == null) {
+            Files.deleteIfExists(filling);
+        } else if (file.isPlain()) {
+            handOver(System.nanoTime() + REQUEST_TIMEOUT_NS);
         }
     }
 
@@ -133,7 +137,7 @@ public final class Outbox implements AutoCloseable {
     /** Closes the file. Unflushed writes are not replicated. */
     @Override
     public synchronized void close() throws IOException {
-        NativeFile open = file;
+        OutboxFile open = file;
         file = null;
         bytes = 0;
         if (open != null) {

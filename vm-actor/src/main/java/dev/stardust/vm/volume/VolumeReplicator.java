@@ -21,6 +21,7 @@ import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ReplicaEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.disk.Outbox;
+import dev.stardust.vm.disk.OutboxFile;
 import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
 import java.io.InputStream;
@@ -258,7 +259,7 @@ public final class VolumeReplicator implements AutoCloseable {
 
     private String store(Path file, String previous) throws IOException {
         ChunkTier ring = chunks.tier();
-        try (InputStream writes = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
+        try (InputStream writes = OutboxFile.read(file)) {
             ChunkId batch = WriteBatch.store(writes, ReplicaEntry.id(previous), ring);
             ring.sync();
             return batch.hex();

@@ -1,0 +1,107 @@
+package dev.stardust.chunk.volume;
+
+import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.chunk.crypto.DataKey;
+import dev.stardust.chunk.crypto.Xts;
+import dev.stardust.chunk.store.NativeFile;
+import java.io.IOException;
+
+/**
+ * A data area whose blocks are encrypted with XTS. A stored sector of zeros stands for zeros, so holes work as in a
+ * plain file. XTS encrypts every 16 bytes independently, so each sector of a torn write is either old or new.
+ */
+final class EncryptedData implements DeltaData {
+    private static final int BLOCK_BYTES = Xts.BLOCK_BYTES;
+    private static final int SECTOR_BYTES = 512;
+    private static final int BUFFER_BYTES = 128 << 10;
+
+    private final NativeFile file;
+    private final long start;
+    private final Xts encryption;
+    private final Xts decryption;
+    private final NativeBuffer stored = new NativeBuffer(BUFFER_BYTES);
+    private final NativeBuffer partial = new NativeBuffer(BLOCK_BYTES);
+
+    EncryptedData(NativeFile file, long start, DataKey key) {
+        this.file = file;
+        this.start = start;
+        encryption = Xts.of(key, true);
+        decryption = Xts.of(key, false);
+    }
+
+    /** Returns the length of a range's first piece, which is either whole blocks or a part of one block. */
+    private static long piece(long offset, long length) {
+        long inBlock = offset % BLOCK_BYTES;
+        return inBlock != 0 || length < BLOCK_BYTES ? Math.min(length, BLOCK_BYTES - inBlock) : length & -BLOCK_BYTES;
+    }
+
+    @Override
+    public void read(long offset, long address, int length) throws IOException {
+        for (int done = 0; done < length; ) {
+            int n = (int) piece(offset + done, Math.min(length - done, BUFFER_BYTES));
+            if (n < BLOCK_BYTES) {
+                NativeBuffer.copy(loadPartial(offset + done), address + done, n);
+            } else {
+                readBlocks(offset + done, address + done, n);
+            }
+            done += n;
+        }
+    }
+
+    @Override
+    public void write(long offset, long address, int length) throws IOException {
+        for (int done = 0; done < length; ) {
+            int n = (int) piece(offset + done, Math.min(length - done, BUFFER_BYTES));
+            if (n < BLOCK_BYTES) {
+                NativeBuffer.copy(address + done, loadPartial(offset + done), n);
+                storePartial(offset + done);
+            } else {
+                writeBlocks(offset + done, address + done, n);
+            }
+            done += n;
+        }
+    }
+
+    @Override
+    public void zero(long offset, long length) throws IOException {
+        for (long done = 0; done < length; ) {
+            long n = piece(offset + done, length - done);
+            if (n < BLOCK_BYTES) {
+                NativeBuffer.zero(loadPartial(offset + done), n);
+                storePartial(offset + done);
+            } else {
+                file.punchHole(start + offset + done, n);
+            }
+            done += n;
+        }
+    }
+
+    /** Decrypts the block around an offset, and returns the address of that offset. */
+    private long loadPartial(long offset) throws IOException {
+        readBlocks(offset & -BLOCK_BYTES, partial.address(), BLOCK_BYTES);
+        return partial.address() + offset % BLOCK_BYTES;
+    }
+
+    private void storePartial(long offset) throws IOException {
+        writeBlocks(offset & -BLOCK_BYTES, partial.address(), BLOCK_BYTES);
+    }
+
+    private void readBlocks(long offset, long address, int length) throws IOException {
+        file.read(start + offset, stored.address(), length);
+        for (int at = 0; at < length; at += BLOCK_BYTES) {
+            decryption.apply((offset + at) / BLOCK_BYTES, stored.address() + at, address + at);
+        }
+        for (int at = 0; at < length; at += SECTOR_BYTES) {
+            if (NativeBuffer.isZero(stored.address() + at, SECTOR_BYTES)) {
+                NativeBuffer.zero(address + at, SECTOR_BYTES);
+            }
+        }
+    }
+
+    private void writeBlocks(long offset, long address, int length) throws IOException {
+        for (int at = 0; at < length; at += BLOCK_BYTES) {
+            encryption.apply((offset + at) / BLOCK_BYTES, address + at, stored.address() + at);
+        }
+        file.write(start + offset, stored.address(), length);
+    }
+}
