@@ -62,6 +62,17 @@ public final class DataChunker implements AutoCloseable {
         append(address + start, length - start);
     }
 
+    /** Like {@link #data}, but chunks cover exactly the given bytes: zeros are stored, and every gap is a hole. */
+    public void dense(long offset, long address, int length) throws IOException {
+        skipTo(offset);
+        if (zeros > 0) {
+            endRun();
+            zeros = 0;
+        }
+        inRun = true;
+        append(address, length);
+    }
+
     /** Forces a chunk boundary, so that the following data is split independently of the previous data. */
     public void boundary() throws IOException {
         endRun();

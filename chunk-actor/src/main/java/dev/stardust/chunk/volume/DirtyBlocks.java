@@ -1,6 +1,8 @@
 package dev.stardust.chunk.volume;
 
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.function.LongConsumer;
 
 /** A set of block numbers, as a bitmap. Not thread safe. */
@@ -43,6 +45,32 @@ final class DirtyBlocks {
         }
     }
 
+    /** Keeps only the members of another set of the same size. */
+    void retainAll(DirtyBlocks other) {
+        for (int i = 0; i < words.length; i++) {
+            words[i] &= other.words[i];
+        }
+    }
+
+    /** Removes the members of another set of the same size. */
+    void removeAll(DirtyBlocks other) {
+        for (int i = 0; i < words.length; i++) {
+            words[i] &= ~other.words[i];
+        }
+    }
+
+    /** Returns the runs of members from {@code from} up to, but not including, {@code to}. */
+    List<DeltaVolume.BlockRange> ranges(long from, long to) {
+        List<DeltaVolume.BlockRange> ranges = new ArrayList<>();
+        long limit = Math.min(to, blocks);
+        for (long b = nextBit(from, 0, limit); b < limit; ) {
+            long end = nextBit(b, -1L, limit);
+            ranges.add(new DeltaVolume.BlockRange(b, end));
+            b = nextBit(end, 0, limit);
+        }
+        return ranges;
+    }
+
     /** Returns the exclusive upper bound of the block numbers. */
     long size() {
         return blocks;
@@ -50,27 +78,33 @@ final class DirtyBlocks {
 
     /** The first member at or after {@code from}; the number of blocks when there is none. */
     long next(long from) {
-        return nextBit(from, 0);
+        return nextBit(from, 0, blocks);
     }
 
     /** The first number at or after {@code from} that is not a member; the number of blocks when there is none. */
     long nextAbsent(long from) {
-        return nextBit(from, -1L);
+        return nextBit(from, -1L, blocks);
     }
 
-    private long nextBit(long from, long flip) {
-        if (from >= blocks) {
-            return blocks;
+    private long nextBit(long from, long flip, long limit) {
+        if (from >= limit) {
+            return limit;
         }
         int i = (int) (from >>> 6);
         long word = (words[i] ^ flip) & -1L << from;
         while (word == 0) {
-            if (++i == words.length) {
-                return blocks;
+            if ((long) ++i << 6 >= limit) {
+                return limit;
             }
             word = words[i] ^ flip;
         }
-        return Math.min(blocks, ((long) i << 6) + Long.numberOfTrailingZeros(word));
+        return Math.min(limit, ((long) i << 6) + Long.numberOfTrailingZeros(word));
+    }
+
+    long count(long from, long to) {
+        return ranges(from, to).stream()
+                .mapToLong(range -> range.to() - range.from())
+                .sum();
     }
 
     long count() {

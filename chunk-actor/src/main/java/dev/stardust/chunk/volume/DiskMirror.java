@@ -2,8 +2,6 @@ package dev.stardust.chunk.volume;
 
 import dev.stardust.chunk.chunk.NativeBuffer;
 import java.io.IOException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 
 /** Copies a disk that is in use into one new layer on a larger manifest, in the files of a {@link DiskRebase}. */
 final class DiskMirror {
@@ -11,9 +9,6 @@ final class DiskMirror {
 
     /** Writes wait while the last blocks are copied. This many take a few milliseconds. */
     private static final int FEW_BLOCKS = 1024;
-
-    private static final long FETCH_TIMEOUT_NS = TimeUnit.MINUTES.toNanos(1);
-    private static final long FETCH_RETRY_NS = TimeUnit.MILLISECONDS.toNanos(5);
 
     private final MachineDisk disk;
     private final DeltaVolume copy;
@@ -63,26 +58,10 @@ final class DiskMirror {
     long copyPending() throws IOException {
         DirtyBlocks blocks = drain();
         for (long number = blocks.next(0); number < blocks.size(); number = blocks.next(number + 1)) {
-            read(number);
+            disk.awaitBlock(number, block.address());
             copy.writeBlock(number, block.address());
         }
         copy.flush();
         return blocks.count();
-    }
-
-    private void read(long number) throws IOException {
-        long endNs = System.nanoTime() + FETCH_TIMEOUT_NS;
-        while (!disk.isClosing()) {
-            try {
-                disk.readBlock(number, block.address());
-                return;
-            } catch (ChunksAwaitedException e) {
-                if (System.nanoTime() - endNs > 0) {
-                    throw e;
-                }
-                LockSupport.parkNanos(FETCH_RETRY_NS);
-            }
-        }
-        throw new IOException("the disk was closed");
     }
 }

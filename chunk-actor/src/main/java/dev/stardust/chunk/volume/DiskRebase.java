@@ -51,7 +51,7 @@ public final class DiskRebase {
         }
         Path delta = with(disk.delta(), NEW);
         Files.deleteIfExists(delta);
-        try (MachineDisk old = MachineDisk.open(disk, map -> ManifestVolume.of(ground, chunks), MachineDisk.Use.READ)) {
+        try (MachineDisk old = MachineDisk.open(disk, MachineDisk.Ground.of(chunks), MachineDisk.Use.READ)) {
             try (DeltaVolume copy = DeltaVolume.open(delta, ManifestVolume.of(target, chunks), root)
                     .leavingHeadroom()) {
                 DirtyBlocks different = new DirtyBlocks(DeltaFormat.blocks(target.sizeBytes()));

@@ -4,13 +4,16 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.store.ChunkReader;
 import dev.stardust.chunk.store.ChunkSink;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongConsumer;
 
@@ -35,10 +38,38 @@ public final class MachineDisk implements Volume {
     public interface Ground {
         /** Returns the volume that the extent map describes. */
         Volume open(ExtentMap map) throws IOException;
+
+        /** Returns the volume of an overlay ({@link OverlayFiles}). It fails unless the ground can open any map. */
+        default Volume openOverlay(ExtentMap map) throws IOException {
+            throw new IOException(
+                    "cannot open the disk: it has deduplicated writes, which this reader does not support");
+        }
+
+        /** Returns a ground that reads chunks by their ids. */
+        static Ground of(ChunkReader chunks) {
+            return withOverlays(map -> new TierVolume(map, chunks));
+        }
+
+        /** Returns a ground that also opens overlays with {@code anyMap}. */
+        static Ground withOverlays(Ground anyMap) {
+            return new Ground() {
+                @Override
+                public Volume open(ExtentMap map) throws IOException {
+                    return anyMap.open(map);
+                }
+
+                @Override
+                public Volume openOverlay(ExtentMap map) throws IOException {
+                    return anyMap.open(map);
+                }
+            };
+        }
     }
 
     private static final int THAWED_BLOCKS = 4096;
     private static final long THAW_REST_NS = 1_000_000;
+    private static final long FETCH_TIMEOUT_NS = TimeUnit.MINUTES.toNanos(1);
+    private static final long FETCH_RETRY_NS = TimeUnit.MILLISECONDS.toNanos(5);
 
     private final DiskLayers files;
     private final Ground grounds;
@@ -50,11 +81,13 @@ public final class MachineDisk implements Volume {
     /** Layer 0. After a rebase it holds no data, and only records which blocks were written before the rebase. */
     private DeltaVolume first;
 
-    private Volume ground;
+    private OverlaidVolume ground;
     private volatile DeltaVolume top;
 
     /** Held while lower layers are merged or rebased. Acquire it before the lock on this. */
     private final Object maintenanceLock = new Object();
+
+    private final DiskDeduplication deduplication = new DiskDeduplication(this, maintenanceLock);
 
     /** The next top layer, created in advance. */
     private DeltaVolume next;
@@ -90,7 +123,13 @@ public final class MachineDisk implements Volume {
 
     private void open() throws IOException {
         ExtentMap map = ExtentMap.open(files.extents(files.ground()));
-        ground = grounds.open(map);
+        ground = new OverlaidVolume(grounds.open(map));
+        Optional<OverlayFiles> overlay = OverlayFiles.active(files);
+        if (overlay.isPresent()) {
+            requireDelta(files.ground());
+            ExtentMap sparse = ExtentMap.open(overlay.get().extents());
+            ground.overlay(sparse, openOverlay(sparse));
+        }
         Volume below = ground;
         for (int n = files.ground(); n <= files.top(); n++) {
             if (n < files.top()) {
@@ -109,6 +148,13 @@ public final class MachineDisk implements Volume {
         if (use == Use.WRITE) {
             deleteLayersBelow(files.ground()); // Completes a rebase that a crash interrupted.
         }
+    }
+
+    Volume openOverlay(ExtentMap map) throws IOException {
+        if (map.sizeBytes() != ground.sizeBytes()) {
+            throw new CorruptChunkException("the overlay of " + files.delta() + " belongs to a disk of another size");
+        }
+        return grounds.openOverlay(map);
     }
 
     private void requireDelta(int layer) throws CorruptChunkException {
@@ -162,6 +208,7 @@ public final class MachineDisk implements Volume {
     }
 
     private void changed(long offset, long length) {
+        deduplication.written(offset, length);
         if (mirror != null) {
             mirror.changed(offset, length);
         }
@@ -192,6 +239,7 @@ public final class MachineDisk implements Volume {
      */
     public synchronized int freeze() throws IOException {
         prepareFreeze();
+        deduplication.cancel();
         next.takeOverTracking(top);
         layers.put(layers.lastKey() + 1, next);
         top = next;
@@ -243,7 +291,7 @@ public final class MachineDisk implements Volume {
      */
     public void rebase(int layer) throws IOException {
         synchronized (maintenanceLock) {
-            Volume chunks = grounds.open(ExtentMap.open(files.extents(layer)));
+            OverlaidVolume chunks = new OverlaidVolume(grounds.open(ExtentMap.open(files.extents(layer))));
             Volume before = ground;
             List<DeltaVolume> old;
             synchronized (this) {
@@ -282,7 +330,7 @@ public final class MachineDisk implements Volume {
             }
             Path delta = DiskRebase.nextDelta(files);
             Files.deleteIfExists(delta);
-            Volume chunks = grounds.open(target);
+            OverlaidVolume chunks = new OverlaidVolume(grounds.open(target));
             DeltaVolume copy = null;
             try {
                 copy = DeltaVolume.open(delta, chunks, target.manifest()).leavingHeadroom();
@@ -306,7 +354,7 @@ public final class MachineDisk implements Volume {
         return mirror;
     }
 
-    private synchronized void switchTo(DeltaVolume copy, Volume chunks) throws IOException {
+    private synchronized void switchTo(DeltaVolume copy, OverlaidVolume chunks) throws IOException {
         mirror.copyPending();
         DiskRebase.commit(files);
         top = copy;
@@ -319,12 +367,51 @@ public final class MachineDisk implements Volume {
         DiskRebase.finish(files.extents(), files.delta());
     }
 
+    void requireOpen() throws IOException {
+        if (closing) {
+            throw new IOException("the disk was closed");
+        }
+    }
+
     boolean isClosing() {
         return closing;
     }
 
+    /** Returns the operations that move this disk's writes into chunks while it is in use. */
+    public DiskDeduplication deduplication() {
+        return deduplication;
+    }
+
+    synchronized DiskLayers layerFiles() {
+        return new DiskLayers(files.extents(), files.delta(), layers.firstKey(), layers.lastKey());
+    }
+
+    /** Returns the layers, lowest first. */
+    synchronized List<DeltaVolume> deltas() {
+        return List.copyOf(layers.values());
+    }
+
+    synchronized OverlaidVolume chunks() {
+        return ground;
+    }
+
+    /** Returns the blocks that any layer holds. */
+    synchronized DirtyBlocks deltaBlocks() {
+        DirtyBlocks present = new DirtyBlocks(DeltaFormat.blocks(sizeBytes()));
+        layers.values().forEach(layer -> present.addAll(layer.present()));
+        return present;
+    }
+
     /** Deletes the layers between layer 0 and {@code layer}, and records their written blocks in layer 0. */
     private void deleteLayersBelow(int layer) throws IOException {
+        for (OverlayFiles overlay : OverlayFiles.all(files)) {
+            if (overlay.layer() < layer) {
+                if (Files.exists(overlay.marker()) && Files.exists(overlay.extents())) {
+                    first.keepOnlyBlockMap(OverlaidVolume.blocks(ExtentMap.open(overlay.extents())));
+                }
+                overlay.delete();
+            }
+        }
         for (int n = 1; n < layer; n++) {
             if (Files.exists(files.delta(n))) {
                 DeltaVolume old = delta(n, ground, null);
@@ -345,8 +432,8 @@ public final class MachineDisk implements Volume {
      * after the sink's next sync.
      */
     public Manifest seal(Manifest below, ChunkSink sink, int threads) throws IOException {
-        DirtyBlocks written = new DirtyBlocks(DeltaFormat.blocks(sizeBytes()));
-        layers.values().forEach(layer -> written.addAll(layer.present()));
+        DirtyBlocks written = deltaBlocks();
+        written.addAll(ground.overlayBlocks()); // Only this host has the overlay's chunks, so the sink needs them too.
         return Sealer.seal(below, this, written, sink, threads);
     }
 
@@ -373,8 +460,9 @@ public final class MachineDisk implements Volume {
         DirtyBlocks written;
         synchronized (maintenanceLock) {
             synchronized (this) {
-                written = first.present();
-                layers.values().forEach(layer -> written.addAll(layer.present()));
+                written = deltaBlocks();
+                written.addAll(first.present());
+                written.addAll(ground.overlayBlocks());
             }
         }
         written.forEach(consumer);
@@ -383,6 +471,23 @@ public final class MachineDisk implements Volume {
     /** Reads a block of 4096 bytes; beyond the disk's end it is zero. */
     public synchronized void readBlock(long number, long address) throws IOException {
         top.readBlock(number, address);
+    }
+
+    /** Like {@link #readBlock}, but waits up to a minute for a chunk that the node has to fetch. */
+    public void awaitBlock(long number, long address) throws IOException {
+        long endNs = System.nanoTime() + FETCH_TIMEOUT_NS;
+        while (true) {
+            requireOpen();
+            try {
+                readBlock(number, address);
+                return;
+            } catch (ChunksAwaitedException e) {
+                if (System.nanoTime() - endNs > 0) {
+                    throw e;
+                }
+                LockSupport.parkNanos(FETCH_RETRY_NS);
+            }
+        }
     }
 
     /** Writes a block of 4096 bytes; what lies beyond the disk's end is ignored. Zeros take no space. */

@@ -54,7 +54,7 @@ final class SourceDisks implements AutoCloseable {
     void send(PageEncoder encoder) throws IOException {
         for (Disk disk : disks) {
             for (long b = disk.pending.nextSet(0); b >= 0; b = disk.pending.nextSet(b + 1)) {
-                disk.volume.readBlock(b, block.address());
+                disk.volume.awaitBlock(b, block.address());
                 encoder.block(disk.number, b, block.address());
             }
             disk.pending.clear();

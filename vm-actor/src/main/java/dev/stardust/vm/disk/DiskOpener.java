@@ -69,7 +69,10 @@ public final class DiskOpener implements AutoCloseable {
         return new VolumeBlockBackend(
                 files.delta() == null
                         ? base(ExtentMap.open(files.extents()), events)
-                        : MachineDisk.open(files, map -> base(map, events), readOnly ? Use.READ : Use.WRITE));
+                        : MachineDisk.open(
+                                files,
+                                MachineDisk.Ground.withOverlays(map -> base(map, events)),
+                                readOnly ? Use.READ : Use.WRITE));
     }
 
     /**

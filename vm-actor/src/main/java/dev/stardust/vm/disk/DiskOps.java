@@ -22,7 +22,22 @@ public final class DiskOps {
     /** Grows a disk; see {@link MachineDisk#grow}. The layer is ignored. */
     public static final String GROW = "disk.grow";
 
+    /** Takes a {@link Select}, and returns the next batch to deduplicate; see {@link MachineDisk#deduplication}. */
+    public static final String DEDUP_SELECT = "disk.dedup.select";
+
+    /** Takes a {@link Commit}, and returns {@link Committed}. */
+    public static final String DEDUP_COMMIT = "disk.dedup.commit";
+
     private DiskOps() {}
+
+    /** Names the disk by its serial number, because hotplug changes the positions of disks. */
+    public record Select(String serial, long idleMs, long maxBytes) {}
+
+    /** A batch whose overlay the node has written. */
+    public record Commit(String serial, long batch) {}
+
+    /** Whether the overlay is now in use. */
+    public record Committed(boolean active) {}
 
     /** One layer of a disk. */
     public record Layer(int disk, int layer) {}

@@ -2,6 +2,7 @@ package dev.stardust.vm.export;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import dev.stardust.chunk.volume.DiskDeduplication;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.vm.disk.DiskOps;
 import dev.stardust.vm.disk.DiskOps.Layer;
@@ -31,12 +32,46 @@ final class DiskLayerOps {
                 all((disk, none) -> disk.prepareFreeze()),
                 DiskOps.FLUSH,
                 all((disk, none) -> disk.flush()),
+                DiskOps.DEDUP_SELECT,
+                (args, vm, events) -> select(WorkerCodec.fromTree(args, DiskOps.Select.class), vm),
+                DiskOps.DEDUP_COMMIT,
+                (args, vm, events) -> commit(WorkerCodec.fromTree(args, DiskOps.Commit.class), vm),
                 DiskOps.GROW,
                 one((disk, none) -> disk.grow()),
                 DiskOps.REBASE,
                 one(MachineDisk::rebase),
                 DiskOps.THAW,
                 one(MachineDisk::thaw));
+    }
+
+    @FunctionalInterface
+    private interface DedupStep {
+        Object on(DiskDeduplication disk) throws IOException;
+    }
+
+    private static CompletableFuture<JsonNode> select(DiskOps.Select request, HostedMachine vm) {
+        return deduplicate(vm, request.serial(), disk -> disk.select(request.idleMs(), request.maxBytes()));
+    }
+
+    private static CompletableFuture<JsonNode> commit(DiskOps.Commit request, HostedMachine vm) {
+        return deduplicate(vm, request.serial(), disk -> new DiskOps.Committed(disk.commit(request.batch())));
+    }
+
+    private static CompletableFuture<JsonNode> deduplicate(HostedMachine vm, String serial, DedupStep step) {
+        return CompletableFuture.supplyAsync(() -> {
+            try {
+                List<MachineDisk> disks = writable(vm);
+                for (int i = 0; i < disks.size(); i++) {
+                    if (disks.get(i) != null
+                            && vm.spec().disks().get(i).serial().equals(serial)) {
+                        return WorkerCodec.toTree(step.on(disks.get(i).deduplication()));
+                    }
+                }
+                throw new IOException("it is not attached");
+            } catch (IOException e) {
+                throw WorkerException.of("cannot deduplicate disk " + serial + " of VM " + vm.name(), e);
+            }
+        });
     }
 
     private static WorkerOp all(Work work) {

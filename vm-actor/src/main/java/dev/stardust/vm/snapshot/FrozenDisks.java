@@ -1,16 +1,14 @@
 package dev.stardust.vm.snapshot;
 
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.MachineDisk;
-import dev.stardust.chunk.volume.ManifestVolume;
+import dev.stardust.chunk.volume.OverlayFiles;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.disk.DiskOps;
 import dev.stardust.vm.start.HostDisks;
-import dev.stardust.vm.volume.LayerSealer;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.WorkerException;
 import java.io.IOException;
@@ -21,6 +19,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
@@ -44,13 +43,13 @@ final class FrozenDisks {
     private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(100);
 
     private final HostDisks disks;
-    private final LayerSealer sealer;
+
     private final ChunkNode chunks;
     private final Executor blocking;
 
     FrozenDisks(HostDisks disks, ChunkNode chunks, Executor blocking) {
         this.disks = disks;
-        this.sealer = new LayerSealer(chunks);
+
         this.chunks = chunks;
         this.blocking = blocking;
     }
@@ -79,11 +78,11 @@ final class FrozenDisks {
         if (!Files.exists(layers.delta())) {
             return 0;
         }
-        Manifest before = sealer.baseManifest(layers);
+
         long endNs = System.nanoTime() + RELEASE_TIMEOUT_NS;
         while (true) {
             try (MachineDisk all =
-                    MachineDisk.open(layers, map -> ManifestVolume.of(before, chunks.tier()), MachineDisk.Use.WRITE)) {
+                    MachineDisk.open(layers, MachineDisk.Ground.of(chunks.tier()), MachineDisk.Use.WRITE)) {
                 return all.freeze();
             } catch (IOException e) {
                 if (System.nanoTime() > endNs) {
@@ -97,6 +96,13 @@ final class FrozenDisks {
     /** Hard-links the files below a layer into another directory. */
     void link(ResolvedSpec vm, int disk, int layer, Path folder) throws IOException {
         DiskLayers frozen = disks.layers(vm, disk, layer).below(layer);
+        Optional<OverlayFiles> overlay = OverlayFiles.active(frozen);
+        if (overlay.isPresent()) {
+            OverlayFiles linked =
+                    new OverlayFiles(HostDisks.layers(folder, disk).delta(), frozen.ground(), 1);
+            Files.createLink(linked.extents(), overlay.get().extents());
+            Files.createFile(linked.marker());
+        }
         for (int n = 0; n <= frozen.top(); n++) {
             for (Path file : List.of(frozen.extents(n), frozen.delta(n))) {
                 boolean map = file.equals(frozen.extents(n));

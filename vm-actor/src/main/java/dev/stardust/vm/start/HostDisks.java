@@ -11,12 +11,14 @@ import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.DiskRebase;
 import dev.stardust.chunk.volume.ExtentMap;
+import dev.stardust.chunk.volume.OverlayFiles;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.volume.DiskHolds;
 import dev.stardust.vm.volume.HostVolumes;
 import dev.stardust.vm.worker.DiskFiles;
 import java.io.IOException;
@@ -70,6 +72,29 @@ public final class HostDisks {
     /** Returns the host's named volumes. */
     public HostVolumes volumes() {
         return volumes;
+    }
+
+    /** Returns the holds that keep background work away from disks. */
+    public DiskHolds holds() {
+        return volumes.holds();
+    }
+
+    /** Holds the disks and volumes of a VM; see {@link DiskHolds#hold}. */
+    public DiskHolds.Hold hold(String vm, List<VolumeMount> mounts) {
+        List<Path> held = new ArrayList<>(List.of(directories.of(vm)));
+        mounts.forEach(mount -> held.add(volumes.folder(mount.name())));
+        return holds().hold(held);
+    }
+
+    /** Writes the extent map of a disk's next overlay. */
+    public void writeOverlay(OverlayFiles overlay, Manifest manifest, ChunkId root) throws IOException {
+        ExtentMap.writeArriving(overlay.extents(), manifest, root, store);
+        arrivals.add(overlay.extents(), root);
+    }
+
+    /** Stops fetching the chunks of a replaced overlay. */
+    public void releaseOverlay(OverlayFiles overlay) {
+        arrivals.release(overlay.extents());
     }
 
     /** See {@link PrefetchLists#prefetch}. */
@@ -208,6 +233,10 @@ public final class HostDisks {
         ChunkId root = root(layers, layers.ground(), began);
         shared.use(vm, root, writeExtentMap(layers.extents(layers.ground()), root));
         prefetchLists.starts(root);
+        Optional<Path> overlay = OverlayFiles.active(layers).map(OverlayFiles::extents);
+        if (overlay.isPresent()) {
+            writeExtentMap(overlay.get(), ExtentMap.open(overlay.get()).manifest());
+        }
         return DiskFiles.of(layers, serial, disk.readOnly(), disk.limit());
     }
 
@@ -244,6 +273,7 @@ public final class HostDisks {
         for (int i = 0; i < spec.disks().size(); i++) {
             DiskLayers layers = layers(folder, i);
             ChunkId began = ChunkId.ofHex(spec.disks().get(i).manifest());
+            volumes.resumeOverlays(layers);
             // Covers all layers, because the worker may not know of the latest rebase.
             for (int layer = 0; layer <= layers.ground(); layer++) {
                 if (Files.exists(layers.extents(layer))) {

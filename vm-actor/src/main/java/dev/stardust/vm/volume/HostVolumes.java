@@ -15,6 +15,7 @@ import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.ManifestVolume;
+import dev.stardust.chunk.volume.OverlayFiles;
 import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.worker.DiskFiles;
@@ -22,6 +23,7 @@ import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
@@ -60,6 +62,7 @@ public final class HostVolumes {
     private final ChunkStore store;
     private final ChunkTier chunks;
     private final DiskArrivals arrivals;
+    private final DiskHolds holds = new DiskHolds();
 
     /**
      * Opens the volumes in a directory.
@@ -97,8 +100,17 @@ public final class HostVolumes {
     }
 
     /** Returns the volume's directory, which may not exist. */
-    Path folder(String volume) {
+    public Path folder(String volume) {
         return folder.resolve(volume);
+    }
+
+    /** Returns the holds on this host's volumes and VM directories. */
+    public DiskHolds holds() {
+        return holds;
+    }
+
+    DiskHolds.Hold hold(String volume) {
+        return holds.hold(List.of(folder(volume)));
     }
 
     /** Locks a volume against conflicting machines until the returned file is closed. Creates a missing volume. */
@@ -202,6 +214,13 @@ public final class HostVolumes {
     }
 
     private void putInPlace(String volume, Path made, Path files) throws IOException {
+        DiskHolds.Hold hold = hold(volume);
+        try (hold) {
+            replace(volume, made, files);
+        }
+    }
+
+    private void replace(String volume, Path made, Path files) throws IOException {
         NativeFile.syncDirectory(made);
         if (Files.exists(files)) {
             release(files);
@@ -237,12 +256,25 @@ public final class HostVolumes {
     /** Resumes fetching the chunks of the volume's initial content. */
     public void resume(String volume) throws IOException {
         DiskLayers layers = layers(volume);
+        resumeOverlays(layers);
         for (int n = 0; n <= layers.ground(); n++) {
             if (Files.exists(layers.extents(n))) {
                 ChunkId root = ExtentMap.open(layers.extents(n)).manifest();
                 if (!root.isZero()) {
                     arrivals.add(layers.extents(n), root);
                 }
+            }
+        }
+    }
+
+    /** Resumes fetching the deduplicated chunks of a volume or disk that have left this host. */
+    public void resumeOverlays(DiskLayers disk) throws IOException {
+        for (OverlayFiles overlay : OverlayFiles.all(disk)) {
+            try {
+                arrivals.add(
+                        overlay.extents(), ExtentMap.open(overlay.extents()).manifest());
+            } catch (NoSuchFileException e) {
+                // The worker has just replaced this overlay.
             }
         }
     }
@@ -316,8 +348,11 @@ public final class HostVolumes {
 
     /** Deletes a volume. Does nothing if it does not exist. */
     public synchronized void delete(String name) throws IOException {
-        release(folder.resolve(name));
-        discard(folder.resolve(name), name);
+        DiskHolds.Hold hold = hold(name);
+        try (hold) {
+            release(folder.resolve(name));
+            discard(folder.resolve(name), name);
+        }
     }
 
     private void discard(Path files, String name) throws IOException {

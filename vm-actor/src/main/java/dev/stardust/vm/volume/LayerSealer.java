@@ -9,7 +9,6 @@ import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.MachineDisk;
-import dev.stardust.chunk.volume.ManifestVolume;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
@@ -51,7 +50,7 @@ public final class LayerSealer {
     private ChunkId write(DiskLayers frozen, ChunkSink sink) throws IOException {
         Manifest before = baseManifest(frozen);
         try (MachineDisk below =
-                MachineDisk.open(frozen, map -> ManifestVolume.of(before, chunks.tier()), MachineDisk.Use.FROZEN)) {
+                MachineDisk.open(frozen, MachineDisk.Ground.of(chunks.tier()), MachineDisk.Use.FROZEN)) {
             return ManifestStore.write(below.seal(before, sink, THREADS), sink);
         }
     }

@@ -49,6 +49,13 @@ public final class VolumeContents {
     }
 
     private String rewrite(VolumeMount volume, boolean keepsContent) throws IOException {
+        DiskHolds.Hold hold = volumes.hold(volume.name());
+        try (hold) {
+            return rewriteHeld(volume, keepsContent);
+        }
+    }
+
+    private String rewriteHeld(VolumeMount volume, boolean keepsContent) throws IOException {
         String name = volume.name();
         ChunkTier ring = chunks.tier();
         replicator.get().ifPresent(replicas -> replicas.restoreIfStale(name));

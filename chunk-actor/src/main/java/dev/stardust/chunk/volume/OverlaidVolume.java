@@ -1,0 +1,87 @@
+package dev.stardust.chunk.volume;
+
+import java.io.IOException;
+
+/** The chunks below a disk's deltas: its overlay ({@link OverlayFiles}), and its image wherever the overlay has a gap. */
+final class OverlaidVolume extends ReadOnlyVolume {
+    private final Volume image;
+
+    /** Null until writes have been deduplicated. */
+    private ExtentMap map;
+
+    private Volume overlay;
+
+    OverlaidVolume(Volume image) {
+        this.image = image;
+    }
+
+    /** Replaces the overlay, and takes ownership of {@code chunks}. */
+    synchronized void overlay(ExtentMap extents, Volume chunks) throws IOException {
+        Volume previous = overlay;
+        map = extents;
+        overlay = chunks;
+        if (previous != null) {
+            previous.close();
+        }
+    }
+
+    synchronized int overlayExtents() {
+        return map == null ? 0 : map.count();
+    }
+
+    synchronized DirtyBlocks overlayBlocks() {
+        return map == null ? new DirtyBlocks(DeltaFormat.blocks(sizeBytes())) : blocks(map);
+    }
+
+    /** Returns the blocks of an overlay. Adjacent extents always add up to whole blocks. */
+    static DirtyBlocks blocks(ExtentMap map) {
+        DirtyBlocks blocks = new DirtyBlocks(DeltaFormat.blocks(map.sizeBytes()));
+        for (int i = 0; i < map.count(); i++) {
+            blocks.addRange(map.offset(i) / DeltaFormat.BLOCK_BYTES, DeltaFormat.blocks(map.offset(i) + map.length(i)));
+        }
+        return blocks;
+    }
+
+    @Override
+    public long sizeBytes() {
+        return image.sizeBytes();
+    }
+
+    @Override
+    public synchronized void read(long offset, long address, int length) throws IOException {
+        for (int done = 0; done < length; ) {
+            int run = (int) run(offset + done, length - done);
+            (run > 0 ? overlay : image).read(offset + done, address + done, Math.abs(run));
+            done += Math.abs(run);
+        }
+    }
+
+    @Override
+    public synchronized long extent(long offset, long length) throws IOException {
+        long run = run(offset, length);
+        return run > 0 ? run : image.extent(offset, -run);
+    }
+
+    /** Returns how many bytes from {@code offset} the overlay has, or the negated length of its gap. */
+    private long run(long offset, long length) {
+        if (map == null) {
+            return -length;
+        }
+        int i = map.firstEndingAfter(offset);
+        long end = offset;
+        for (; i < map.count() && map.offset(i) <= end && end - offset < length; i++) {
+            end = map.offset(i) + map.length(i);
+        }
+        if (end > offset) {
+            return Math.min(length, end - offset);
+        }
+        return i == map.count() ? -length : -Math.min(length, map.offset(i) - offset);
+    }
+
+    @Override
+    public void close() throws IOException {
+        try (image) {
+            overlay(null, null);
+        }
+    }
+}
