@@ -33,7 +33,7 @@ final class OverlaidVolume extends ReadOnlyVolume {
         return map == null ? new DirtyBlocks(DeltaFormat.blocks(sizeBytes())) : blocks(map);
     }
 
-    /** Returns the blocks of an overlay. Adjacent extents always add up to whole blocks. */
+    /** Returns the blocks that a map's extents touch. An overlay covers all of these blocks completely. */
     static DirtyBlocks blocks(ExtentMap map) {
         DirtyBlocks blocks = new DirtyBlocks(DeltaFormat.blocks(map.sizeBytes()));
         for (int i = 0; i < map.count(); i++) {

@@ -20,6 +20,8 @@ public final class OverlaySealer {
     private static final int WINDOW_BYTES = 1 << 20;
     private static final int BLOCK_BYTES = DeltaFormat.BLOCK_BYTES;
 
+    private static final long MANIFEST_BYTES_PER_EXTENT = 80;
+
     private final MachineDisk disk;
     private final DataChunker chunker;
     private final NativeBuffer window = new NativeBuffer(WINDOW_BYTES);
@@ -32,7 +34,7 @@ public final class OverlaySealer {
     /**
      * The next overlay.
      *
-     * @param supersededBytes the data of the previous overlay that is no longer used
+     * @param supersededBytes an upper bound of the previous overlay's data and manifest that are no longer used
      */
     public record Result(Manifest manifest, long supersededBytes) {}
 
@@ -53,7 +55,7 @@ public final class OverlaySealer {
             if (next.count() >= ManifestStore.MAX_EXTENTS / 2) { // A gap may follow each extent.
                 throw new IOException("the disk's writes are too fragmented");
             }
-            return new Result(next, previous.bytesOtherThan(next));
+            return new Result(next, previous.bytesOtherThan(next) + previous.count() * MANIFEST_BYTES_PER_EXTENT);
         }
     }
 

@@ -22,6 +22,7 @@ import dev.stardust.ops.resource.SecureBoot;
 import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Uploads;
+import dev.stardust.ops.resource.Usage;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Volumes;
 import dev.stardust.vm.spec.DeploymentSchema;
@@ -56,6 +57,7 @@ final class OpenApi {
             SecureBoot.class,
             Snapshots.class,
             Upkeep.class,
+            Usage.class,
             Uploads.class,
             Vms.class,
             Volumes.class);

@@ -18,7 +18,7 @@ final class GuestCommandArguments {
 
     /** After the image, these options belong to the guest command, so that existing command lines keep their meaning. */
     private static final Set<String> ONLY_BEFORE_IMAGE =
-            Set.of("--persistent-memory", "--secure-boot", "--max-cpus", "--max-memory", "--sockets");
+            Set.of("--persistent-memory", "--secure-boot", "--max-cpus", "--max-memory", "--sockets", "--dedup");
 
     private GuestCommandArguments() {}
 

@@ -47,7 +47,8 @@ final class ImageOptions {
             description = {
                 "Mount a volume (NAME) or a directory of this host (/srv/data, ./data) at /path. Repeatable.",
                 "A volume is created if it does not exist, and outlives the VM. Append :ro for read-only"
-                        + " access, :replicated to copy flushed writes to other hosts, or :size=2GiB to set the size"
+                        + " access, :replicated to copy flushed writes to other hosts, :dedup to deduplicate writes,"
+                        + " or :size=2GiB to set the size"
                         + " of a new volume (default: 10GiB).",
                 "A host directory is shared live: host and guest see each other's writes immediately."
             })

@@ -139,6 +139,8 @@ final class MaintenanceCommands {
                         "Setting to change (default: show all). rebalance and collect turn automatic rebalancing and garbage collection"
                                 + " on or off. rebalance-after is how long a VM must run on a host before it is moved automatically, collect-after is the"
                                 + " interval between collections, and voter-after is how long a voter may be dead before it is replaced, all in seconds."
+                                + " dedup (on, off) controls background deduplication of guest writes, dedup-after is its delay in seconds,"
+                                + " and dedup-rate is its limit per host in MiB/s."
                                 + " cpu-baseline is the default CPU model of new VMs."
                                 + " host-secure-boot (on, off) makes Secure Boot require UEFI Secure Boot on the host.")
         private String name;

@@ -12,7 +12,7 @@ final class ResidentCommands {
     /** Each is a command with all its subcommands, or one subcommand. */
     static final Set<String> ALL = Set.of(
             """
-            attach, balloon, base, clone, deploy, deployment, device, drain, events, exec, explain, gc, help, inspect, job, kill,
+            attach, balloon, base, clone, deploy, deployment, device, df, drain, events, exec, explain, gc, help, inspect, job, kill,
             logs, memory, migrate, plan, port, prune, ps, rebalance, reset, restart, rm, run, start, stats, stop, top,
             update, validate, wait, cluster set, cluster status, image history, image ls, image rm, image tag, kernel ls,
             node drain, node inspect, node label, node ls, node ready, snapshot create, snapshot diff, snapshot inspect,

@@ -87,6 +87,14 @@ final class RunCommand implements Callable<Integer> {
     private boolean secureBoot;
 
     @Option(
+            names = "--dedup",
+            arity = "1",
+            paramLabel = "true|false",
+            description =
+                    "Deduplicate the writes to the VM's disks in the background (default: true, except with strict isolation or --vsock). Must come before IMAGE.")
+    private Boolean dedup;
+
+    @Option(
             names = "--cpus",
             paramLabel = "N",
             converter = WholeCpus.class,
@@ -394,6 +402,7 @@ final class RunCommand implements Callable<Integer> {
         if (secureBoot) {
             vm.put("secureBoot", true);
         }
+        put(vm, "dedup", dedup);
         put(vm, "cpus", cpus);
         put(vm, "maxCpus", maxCpus);
         put(vm, "maxMemory", maxMemory);

@@ -80,9 +80,12 @@ final class VolumeMountOption {
             before = volume.put("size", part.substring(SIZE.length()));
         } else if (part.equals("replicated")) {
             before = volume.put("durability", part);
+        } else if (part.equals("dedup")) {
+            before = volume.put(part, true);
         } else {
             throw wrong(
-                    "the only options after the path are ro, rw, replicated and size=2GiB, separated by colons", text);
+                    "the only options after the path are ro, rw, replicated, dedup and size=2GiB, separated by colons",
+                    text);
         }
         if (before != null) {
             throw wrong("'" + part + "' repeats or contradicts an earlier option", text);

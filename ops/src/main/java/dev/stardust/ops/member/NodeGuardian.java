@@ -6,6 +6,7 @@ import dev.stardust.migration.actor.Migrations;
 import dev.stardust.scheduler.actor.Scheduler;
 import dev.stardust.scheduler.collect.HostCollection;
 import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.dedup.HostUsage;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -62,6 +63,7 @@ final class NodeGuardian {
                     Scheduler.NAME);
             context.spawn(EventDesk.create(member.keepers().events()), EventDesk.NAME);
             context.spawn(member.keepers().collection().behavior(), HostCollection.NAME);
+            context.spawn(vms.localDisks().usage(), HostUsage.NAME);
             machineEvents.to(host, migrations);
             vms.inventory().whenComplete((steps, failure) -> {
                 if (failure == null) {

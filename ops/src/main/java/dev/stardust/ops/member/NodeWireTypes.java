@@ -26,6 +26,7 @@ import dev.stardust.vm.actor.MemoryRequest;
 import dev.stardust.vm.actor.Reconfigure;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VolumeOrder;
+import dev.stardust.vm.dedup.HostUsage;
 
 /**
  * Registers every actor message that is sent between nodes under a stable id. An id must never be reused for another
@@ -78,6 +79,8 @@ final class NodeWireTypes {
                 .register("scheduler.progress", 1, Scheduler.Progress.class)
                 .register("events.read", 1, EventDesk.Read.class)
                 .register("events.page", 1, EventDesk.Page.class)
+                .register("usage.measure", 1, HostUsage.Measure.class)
+                .register("usage.report", 1, HostUsage.Report.class)
                 .register("collection.step", 1, HostCollection.Step.class)
                 .register("collection.answer", 1, HostCollection.Answer.class)
                 .register("migration.migrate", 1, Migrations.Migrate.class)

@@ -17,6 +17,7 @@ import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.actor.Inventory;
 import dev.stardust.vm.actor.LazyMemories;
 import dev.stardust.vm.actor.LeftMemories;
+import dev.stardust.vm.actor.LocalDisks;
 import dev.stardust.vm.actor.LocalVmHost;
 import dev.stardust.vm.actor.MovingVolumes;
 import dev.stardust.vm.actor.Replicas;
@@ -145,6 +146,11 @@ final class VmRuntime {
         vmHost.lookedAfterBy(new CatalogCare(hostId, member.catalog(), keepers.fence(), keepers.events()), replicas);
         vmHost.removeLeftovers(running);
         vmHost.resume(running);
+        components.add(localDisks().deduplicate(member.catalog()));
+    }
+
+    LocalDisks localDisks() {
+        return new LocalDisks(vmHost, storage.chunks());
     }
 
     Workers workers() {

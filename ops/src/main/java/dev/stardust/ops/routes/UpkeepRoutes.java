@@ -56,6 +56,7 @@ final class UpkeepRoutes {
     }
 
     void addTo(Routes routes) {
+        UsageRoutes.addTo(routes, node);
         routes.on(Upkeep.EXPLAIN, call -> explain(call.word("vm")))
                 .on(Upkeep.BALANCE, call -> balance(call.is("force")))
                 .on(Upkeep.REBALANCE, call -> balance(call.is("force"))

@@ -70,6 +70,9 @@ final class VmSteps {
         if (!wanted.spec().extras().shape().equals(Shape.DEFAULT)) {
             picture.requireLevel(HostEntry.HOTPLUG_LEVEL);
         }
+        if (wanted.spec().extras().setsDedup()) {
+            picture.requireLevel(HostEntry.STORAGE_LEVEL);
+        }
         if (before == null) {
             requireNewVolumes(wanted);
             return new Step(VmChange.of(name, "", VmChange.Kind.NEW), wanted, null, null);

@@ -105,7 +105,14 @@ final class VolumePlan {
         return volume == null || volume.replicated() == null || mount.readOnly()
                 ? mount
                 : new VolumeMount(
-                        mount.name(), mount.path(), false, mount.sizeMib(), mount.content(), mount.was(), true);
+                        mount.name(),
+                        mount.path(),
+                        false,
+                        mount.sizeMib(),
+                        mount.content(),
+                        mount.was(),
+                        true,
+                        mount.dedup());
     }
 
     private int sizeMib(String volume) {

@@ -15,6 +15,7 @@ import dev.stardust.scheduler.collect.HostCollection.Verb;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Roots;
 import java.time.Duration;
@@ -68,7 +69,7 @@ public final class Collector implements AutoCloseable {
                     : event instanceof WatchEvent.Written written
                             ? written.entry().key()
                             : null;
-            if (key != null && Roots.mayNameChunks(key)) {
+            if (key != null && (Roots.mayNameChunks(key) || key.startsWith(Kind.GARBAGE.key("")))) {
                 removed = true; // A write may also replace an entry that referenced chunks.
             }
         });

@@ -236,11 +236,16 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                 .thenCompose(newer -> blocking.get(() -> {
                     VmRecord next = newer.isPresent() ? changed(record, newer.get()) : record;
                     next = next.withSpec(BootHardware.assign(next.spec(), care.allowsHotplug()));
-                    HostDisks.discardDetached(records::spec, next.spec(), folder(next.name()));
+                    discardDetached(next.spec());
                     VmRecord begun = boots.begin(fresh ? BootKey.of(next.spec(), hypervisors) : Optional.empty(), next);
                     disks.prefetch(begun.spec());
                     return begun;
                 }));
+    }
+
+    private void discardDetached(ResolvedSpec spec) throws IOException {
+        disks.holding(
+                spec.name(), List.of(), () -> HostDisks.discardDetached(records::spec, spec, folder(spec.name())));
     }
 
     /** Returns the VM with another spec, on the disks and addresses that it has. */
@@ -261,6 +266,14 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     }
 
     private CompletionStage<RemoteMachine> start(VmRecord record, StartSource source) {
+        return blocking.get(
+                        () -> disks.hold(record.name(), record.spec().extras().volumes()))
+                .thenCompose(hold -> CompletableFuture.completedStage(record)
+                        .thenCompose(vm -> startHeld(vm, source))
+                        .whenComplete((machine, failure) -> hold.close()));
+    }
+
+    private CompletionStage<RemoteMachine> startHeld(VmRecord record, StartSource source) {
         if (record.spec().extras().persistentMemory() == null) {
             return starter.start(placed(record, null), source);
         }
@@ -355,7 +368,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                 networks.detach(vm);
             }
             if (itsDisks) {
-                DiskLayers.clear(folder(vm));
+                disks.holding(vm, List.of(), () -> DiskLayers.clear(folder(vm)));
             }
         });
     }
@@ -377,7 +390,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     @Override
     public CompletionStage<Void> delete(String vm) {
         return blocking.run(() -> {
-            forget(vm);
+            disks.holding(vm, List.of(), () -> forget(vm));
             networks.detach(vm);
             disks.release(vm, folder(vm));
             starter.vmRemoved(vm);
@@ -500,6 +513,10 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
 
     Optional<RemoteMachine> machine(String vm) {
         return workers.machine(vm);
+    }
+
+    VmRecords recordFiles() {
+        return records;
     }
 
     SavedMemories memories() {

@@ -10,6 +10,7 @@ import dev.stardust.vm.hotplug.LiveVm;
 import dev.stardust.vm.hotplug.Reconfiguration;
 import dev.stardust.vm.hotplug.RestartReasons;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.start.BlockingTasks;
 import java.io.IOException;
 import java.time.Duration;
@@ -138,8 +139,9 @@ final class ReconfigureHandler {
 
     private void changeStopped(Reconfigure request, HostActor.HostedVm vm) {
         ResolvedSpec has = vm.record().spec();
-        run(
-                request.vm(),
+        runHeld(
+                request,
+                has,
                 () -> {
                     awaitSnapshots(request.vm());
                     recorder(false)
@@ -153,8 +155,9 @@ final class ReconfigureHandler {
     private void changeLive(Reconfigure request, HostActor.HostedVm vm) {
         LiveVm live = live(vm, Duration.ofSeconds(request.timeoutS()));
         volumes.reserve(request.vm(), request.spec().extras().volumes());
-        run(
-                request.vm(),
+        runHeld(
+                request,
+                live.spec(),
                 () -> {
                     // A VM without hotplug gets here only if it has the wanted spec already.
                     if (live.spec().extras().hardware() != null) {
@@ -244,6 +247,12 @@ final class ReconfigureHandler {
             self.tell(new VmCommand.Reconfigured(spec, running, saved::complete));
             return saved.thenAccept(VmReply::orThrow);
         };
+    }
+
+    private void runHeld(Reconfigure request, ResolvedSpec has, BlockingTasks.Step change, Consumer<VmReply> reply) {
+        List<VolumeMount> mounts = new ArrayList<>(has.extras().volumes());
+        mounts.addAll(request.spec().extras().volumes());
+        run(request.vm(), () -> host.disks().holding(request.vm(), mounts, change), reply);
     }
 
     /** A change waits for its guest, so it gets a thread of its own. */

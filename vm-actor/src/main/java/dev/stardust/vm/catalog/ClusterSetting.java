@@ -24,7 +24,13 @@ public enum ClusterSetting {
     /** The CPU level of new VMs that do not specify one. */
     CPU_BASELINE("host", String.join("|", CpuTemplate.labels()), "one of " + String.join(", ", CpuTemplate.labels())),
     /** Whether a VM with Secure Boot gets its regions only on a host that booted with UEFI Secure Boot. */
-    HOST_SECURE_BOOT("off", "on|off", "on or off");
+    HOST_SECURE_BOOT("off", "on|off", "on or off"),
+    /** Whether guest writes are deduplicated in the background. */
+    DEDUP("on", "on|off", "on or off"),
+    /** Seconds that written data must be unchanged before it is deduplicated. */
+    DEDUP_AFTER("60", "[1-9][0-9]{0,5}", "a number of seconds"),
+    /** The MiB per second that each host deduplicates at most. */
+    DEDUP_RATE("32", "[1-9][0-9]{0,3}", "a number of MiB per second from 1 to 9999");
 
     private final String usual;
     private final String values;

@@ -179,6 +179,9 @@ public record HostEntry(
                 return Optional.of("runs " + system + ", but the VM's hotplug settings require a Linux host");
             }
         }
+        if (spec.extras().setsDedup() && level < STORAGE_LEVEL) {
+            return Optional.of("runs an older Stardust without deduplication");
+        }
         String cpu = spec.cpus().template().label();
         return lacks(runs(spec), cpu)
                 ? Optional.of("lacks the CPU level " + cpu + " on " + runs(spec).label()

@@ -41,6 +41,9 @@ public final class Kind<T> {
     /** The live hosts whose disk is full. Each entry expires with its host's lease. */
     public static final Kind<Boolean> FULL = json("full/", Boolean.class);
 
+    /** Written to request garbage collection when a host has released chunks that no entry referenced. */
+    public static final Kind<Boolean> GARBAGE = json("garbage/", Boolean.class);
+
     public static final Kind<GuardEntry> GUARDS = json("guards/", GuardEntry.class);
     public static final Kind<ArrivalEntry> ARRIVALS = json("arrivals/", ArrivalEntry.class);
     public static final Kind<GcStats> GC_STATS = json("gc-stats/", GcStats.class);
@@ -121,6 +124,7 @@ public final class Kind<T> {
             LABELS,
             FENCED,
             FULL,
+            GARBAGE,
             GUARDS,
             ARRIVALS,
             GC_STATS,

@@ -44,6 +44,7 @@ public final class Roots {
             Kind.LABELS,
             Kind.FENCED,
             Kind.FULL,
+            Kind.GARBAGE,
             Kind.GUARDS,
             Kind.ARRIVALS,
             Kind.GC_STATS,

@@ -234,6 +234,9 @@ public record SnapshotEntry(
     public ResolvedSpec begin(VmSpec wanted) {
         String snapshot = wanted.base();
         ResolvedSpec began = another(snapshot, wanted.name());
+        if (wanted.extras().dedup() != null) {
+            began = began.withExtras(began.extras().withDedup(wanted.extras().dedup()));
+        }
         List<FolderMount> folders = wanted.extras().folders();
         if (!folders.isEmpty()) {
             if (ran() || spec.linux() == null) {
@@ -245,7 +248,7 @@ public record SnapshotEntry(
             began = began.withFolders(folders);
         }
         if (!wanted.disks().isEmpty()
-                || !wanted.extras().equals(new Extras(Map.of(), List.of(), folders))
+                || !wanted.extras().withDedup(null).equals(new Extras(Map.of(), List.of(), folders))
                 || !wanted.workload().equals(Workload.OF_IMAGE)) {
             throw refused(
                     wanted,

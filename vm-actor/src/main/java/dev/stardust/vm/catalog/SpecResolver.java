@@ -62,7 +62,7 @@ final class SpecResolver {
                     "VM " + spec.name()
                             + " starts from a base, which already defines the disks: remove 'image' and 'disks'");
         }
-        if (!spec.networks().isEmpty() || !spec.extras().equals(Extras.NONE)) {
+        if (!spec.networks().isEmpty() || !spec.extras().withDedup(null).equals(Extras.NONE)) {
             throw new ClusterException(
                     ErrorCode.USAGE,
                     "VM " + spec.name()
@@ -95,7 +95,7 @@ final class SpecResolver {
                 base.boot(),
                 base.disks(),
                 List.of(),
-                base.extras(),
+                base.extras().withDedup(spec.extras().dedup()),
                 spec.base(),
                 base.memory(),
                 base.state(),

@@ -64,14 +64,14 @@ public final class Snapshotter {
         this.directories = hostDisks.directories();
         this.blocking = blocking;
         this.disks = new FrozenDisks(hostDisks, chunks, blocking);
-        this.queue = new SnapshotQueue(chunks);
+        this.queue = new SnapshotQueue(chunks, hostDisks, blocking);
         this.trigger = new SnapshotTrigger(host, blocking);
         this.writer = new SnapshotWriter(chunks, host, hostDisks, disks);
     }
 
     /** Snapshots a running VM. */
     public CompletionStage<Snapshot> save(ResolvedSpec vm, RemoteMachine machine, PauseHooks hooks, Keeping options) {
-        SnapshotQueue.Turn turn = queue.enqueue(vm.name());
+        SnapshotQueue.Turn turn = queue.enqueue(vm);
         String id = options.parent() == null ? null : UUID.randomUUID().toString();
         CompletableFuture<Optional<ParentMemory>> parent = loadParent(vm, options);
         CompletionStage<Export> export = turn.await()
@@ -225,7 +225,7 @@ public final class Snapshotter {
 
     /** Snapshots the disks of a stopped VM. The VM may be started in the meantime. */
     public CompletionStage<Snapshot> saveDisks(ResolvedSpec vm, Keeping options) {
-        SnapshotQueue.Turn turn = queue.enqueue(vm.name());
+        SnapshotQueue.Turn turn = queue.enqueue(vm);
         return turn.await()
                 .thenCompose(first -> new BlockingTasks(blocking).get(() -> writer.writeStopped(vm, options)))
                 .whenComplete((done, failure) -> turn.release());

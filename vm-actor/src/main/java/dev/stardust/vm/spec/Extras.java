@@ -20,6 +20,7 @@ import java.util.Set;
  * @param persistentMemory the VM's persistent memory, or null
  * @param shape its hotplug limits and topology
  * @param hardware its running or saved machine; null before it boots, and if it does not support hotplug
+ * @param dedup whether the writes to its disks are deduplicated; null for the default, which depends on its isolation
  */
 public record Extras(
         @JsonAnySetter Map<String, JsonNode> devices,
@@ -27,7 +28,8 @@ public record Extras(
         List<FolderMount> folders,
         PersistentMemory persistentMemory,
         Shape shape,
-        Hardware hardware) {
+        Hardware hardware,
+        Boolean dedup) {
     /** No optional devices or mounts. */
     public static final Extras NONE = new Extras(Map.of(), List.of());
 
@@ -43,6 +45,17 @@ public record Extras(
         volumes = volumes == null ? List.of() : List.copyOf(volumes);
         folders = folders == null ? List.of() : List.copyOf(folders);
         shape = shape == null ? Shape.DEFAULT : shape;
+    }
+
+    /** Creates a value with the default for deduplication. */
+    public Extras(
+            Map<String, JsonNode> devices,
+            List<VolumeMount> volumes,
+            List<FolderMount> folders,
+            PersistentMemory persistentMemory,
+            Shape shape,
+            Hardware hardware) {
+        this(devices, volumes, folders, persistentMemory, shape, hardware, null);
     }
 
     /** Creates a value with the default shape. */
@@ -86,6 +99,9 @@ public record Extras(
         if (hardware != null) {
             all.put("hardware", hardware);
         }
+        if (dedup != null) {
+            all.put("dedup", dedup);
+        }
         return all;
     }
 
@@ -106,19 +122,19 @@ public record Extras(
 
     /** Returns a copy with other volumes. */
     public Extras withVolumes(List<VolumeMount> others) {
-        return new Extras(devices, others, folders, persistentMemory, shape, hardware);
+        return new Extras(devices, others, folders, persistentMemory, shape, hardware, dedup);
     }
 
     /** Returns a copy with another image name or manifest id in the CD drive. */
     public Extras withCd(String other) {
         Map<String, JsonNode> all = new LinkedHashMap<>(devices);
         all.put(CD, TextNode.valueOf(other));
-        return new Extras(all, volumes, folders, persistentMemory, shape, hardware);
+        return new Extras(all, volumes, folders, persistentMemory, shape, hardware, dedup);
     }
 
     /** Returns a copy with other host directories. */
     public Extras withFolders(List<FolderMount> others) {
-        return new Extras(devices, volumes, others, persistentMemory, shape, hardware);
+        return new Extras(devices, volumes, others, persistentMemory, shape, hardware, dedup);
     }
 
     /** Returns the regions that the VM starts with, or null. See {@link PersistentMemory#content}. */
@@ -133,16 +149,26 @@ public record Extras(
 
     /** Returns a copy with other persistent memory. */
     public Extras withPersistentMemory(PersistentMemory other) {
-        return new Extras(devices, volumes, folders, other, shape, hardware);
+        return new Extras(devices, volumes, folders, other, shape, hardware, dedup);
     }
 
     /** Returns a copy with other hotplug limits or another topology. */
     public Extras withShape(Shape other) {
-        return new Extras(devices, volumes, folders, persistentMemory, other, hardware);
+        return new Extras(devices, volumes, folders, persistentMemory, other, hardware, dedup);
     }
 
     /** Returns a copy with another machine, or with none if {@code other} is null. */
     public Extras withHardware(Hardware other) {
-        return new Extras(devices, volumes, folders, persistentMemory, shape, other);
+        return new Extras(devices, volumes, folders, persistentMemory, shape, other, dedup);
+    }
+
+    /** Returns a copy with another choice of deduplication, or with the default if {@code other} is null. */
+    public Extras withDedup(Boolean other) {
+        return new Extras(devices, volumes, folders, persistentMemory, shape, hardware, other);
+    }
+
+    /** Whether the VM or one of its volumes sets {@code dedup}. */
+    public boolean setsDedup() {
+        return dedup != null || volumes.stream().anyMatch(volume -> volume.dedup() != null);
     }
 }

@@ -85,8 +85,10 @@ final class VmFields {
         VolumeFields mounts = VolumeFields.read(in, in.has("count"));
         PersistentMemory persistent = PersistentMemoryFields.read(
                 in, memoryMib, devices.get("balloon").asBoolean());
+        boolean dedup = in.flag("dedup", true);
         Extras extras = new Extras(devices, mounts.volumes(), mounts.folders(), persistent)
-                .withShape(VmLimits.readShape(in, cpus.count(), memoryMib));
+                .withShape(VmLimits.readShape(in, cpus.count(), memoryMib))
+                .withDedup(in.has("dedup") ? dedup : null);
         Rules rules = Rules.read(in);
         boolean strict =
                 in.text("isolation", "shared", ISOLATION, "shared or strict").equals("strict");

@@ -77,7 +77,12 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders) {
                 sizeMib(fields),
                 null,
                 null,
-                replicated ? true : null);
+                replicated ? true : null,
+                fields.flag("dedup", false) ? true : null);
+        if (volume.dedup() != null && volume.readOnly()) {
+            fields.error(
+                    "dedup", "does not apply to a read-only mount: set 'dedup' on the VM that writes to the volume");
+        }
         if (replicated && volume.readOnly()) {
             fields.error(
                     "durability",

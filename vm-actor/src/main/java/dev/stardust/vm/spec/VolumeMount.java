@@ -17,9 +17,17 @@ import java.util.regex.Pattern;
  * @param content the manifest of the initial content, or null for an empty volume
  * @param was the volume's name when the guest was saved, if it differs; the guest identifies the disk by it
  * @param replicated true if flushed writes are also stored on other hosts, otherwise null
+ * @param dedup true if the writes are deduplicated in the background, otherwise null
  */
 public record VolumeMount(
-        String name, String path, boolean readOnly, int sizeMib, String content, String was, Boolean replicated) {
+        String name,
+        String path,
+        boolean readOnly,
+        int sizeMib,
+        String content,
+        String was,
+        Boolean replicated,
+        Boolean dedup) {
     /** The default size of a volume. */
     public static final int DEFAULT_SIZE_MIB = 10 << 10;
 
@@ -41,6 +49,12 @@ public record VolumeMount(
     private static final int MIB_PER_GIB = 1 << 10;
     private static final int SERIAL_DIGITS = 16;
     private static final int SHORT_DIGITS = 8;
+
+    /** Creates a mount without deduplication. */
+    public VolumeMount(
+            String name, String path, boolean readOnly, int sizeMib, String content, String was, Boolean replicated) {
+        this(name, path, readOnly, sizeMib, content, was, replicated, null);
+    }
 
     /** Creates a mount of an unreplicated volume. */
     public VolumeMount(String name, String path, boolean readOnly, int sizeMib, String content, String was) {
@@ -102,17 +116,17 @@ public record VolumeMount(
 
     /** Returns a copy with another size in MiB. */
     public VolumeMount sized(int mib) {
-        return new VolumeMount(name, path, readOnly, mib, content, was, replicated);
+        return new VolumeMount(name, path, readOnly, mib, content, was, replicated, dedup);
     }
 
     /** Returns a copy whose initial content is {@code manifest}. */
     public VolumeMount now(String manifest) {
-        return new VolumeMount(name, path, readOnly, sizeMib, manifest, was, replicated);
+        return new VolumeMount(name, path, readOnly, sizeMib, manifest, was, replicated, dedup);
     }
 
     /** Returns the mount as the user requested it, without saved content or a former name. */
     public VolumeMount asWanted() {
-        return new VolumeMount(name, path, readOnly, sizeMib, null, null, replicated);
+        return new VolumeMount(name, path, readOnly, sizeMib, null, null, replicated, dedup);
     }
 
     /**
@@ -133,7 +147,8 @@ public record VolumeMount(
                 sizeMib,
                 content,
                 was == null ? name : was,
-                replicated);
+                replicated,
+                dedup);
     }
 
     /** Returns the disk serial number by which the guest finds the volume. It has 20 characters, the virtio limit. */

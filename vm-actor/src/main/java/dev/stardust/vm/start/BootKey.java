@@ -73,7 +73,7 @@ public final class BootKey {
                         .map(disk -> disk.manifest() + (disk.readOnly() ? " ro" : ""))
                         .toList(),
                 spec.networks().stream().map(Nic::mtu).toList(),
-                spec.extras());
+                spec.extras().withDedup(null));
         return Optional.of(
                 Blake3.hash(Json.write(seen).getBytes(StandardCharsets.UTF_8)).hex());
     }

@@ -86,6 +86,14 @@ public final class HostDisks {
         return holds().hold(held);
     }
 
+    /** Runs a step while the disks and volumes of a VM are held. */
+    public void holding(String vm, List<VolumeMount> mounts, BlockingTasks.Step step) throws IOException {
+        DiskHolds.Hold hold = hold(vm, mounts);
+        try (hold) {
+            step.run();
+        }
+    }
+
     /** Writes the extent map of a disk's next overlay. */
     public void writeOverlay(OverlayFiles overlay, Manifest manifest, ChunkId root) throws IOException {
         ExtentMap.writeArriving(overlay.extents(), manifest, root, store);

@@ -29,6 +29,7 @@ import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 
 /**
  * Stores the named volumes of a host. The directory {@code volumes/NAME} holds an extent map of the volume's initial
@@ -153,6 +154,17 @@ public final class HostVolumes {
             }
             create(whole, files);
             resume(volume.name());
+        }
+    }
+
+    /** Returns the names of the volumes. */
+    public List<String> names() throws IOException {
+        try (Stream<Path> all = Files.list(folder)) {
+            return all.map(each -> each.getFileName().toString())
+                    .filter(name -> !name.startsWith("."))
+                    .toList();
+        } catch (NoSuchFileException e) {
+            return List.of();
         }
     }
 

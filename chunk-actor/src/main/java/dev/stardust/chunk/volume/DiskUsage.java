@@ -1,0 +1,46 @@
+package dev.stardust.chunk.volume;
+
+import dev.stardust.chunk.store.ChunkReader;
+import dev.stardust.chunk.store.NativeFile;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/**
+ * The space of one disk, which may be in use. Internal: not part of the supported API.
+ *
+ * @param logicalBytes the data that a sparse copy of the disk would hold, as of its last flush
+ * @param deltaBytes the space that its delta files take
+ */
+public record DiskUsage(long logicalBytes, long deltaBytes) {
+    /** Measures a disk without reading any of its chunks. */
+    public static DiskUsage of(DiskLayers files, ChunkReader chunks) throws IOException {
+        DirtyBlocks data = OverlaidVolume.blocks(ExtentMap.open(files.extents(files.ground())));
+        long deltaBytes = 0;
+        if (Files.exists(files.delta())) {
+            try (MachineDisk disk = MachineDisk.open(files, MachineDisk.Ground.of(chunks), MachineDisk.Use.FROZEN)) {
+                DirtyBlocks written = disk.deltaBlocks();
+                data.addAll(disk.chunks().overlayBlocks());
+                data.removeAll(written);
+                data.addAll(DiskDeduplication.withData(disk, written));
+            }
+            for (int layer = 0; layer <= files.top(); layer++) {
+                deltaBytes += Files.exists(files.delta(layer)) ? allocatedBytes(files.delta(layer)) : 0;
+            }
+        }
+        return new DiskUsage(data.count() * DeltaFormat.BLOCK_BYTES, deltaBytes);
+    }
+
+    private static long allocatedBytes(Path path) throws IOException {
+        long bytes = 0;
+        try (NativeFile file = NativeFile.openRead(path)) {
+            long size = file.size();
+            for (long at = file.nextData(0); at < size; ) {
+                long end = Math.max(at + 1, Math.min(size, file.nextHole(at)));
+                bytes += end - at;
+                at = file.nextData(end);
+            }
+        }
+        return bytes;
+    }
+}

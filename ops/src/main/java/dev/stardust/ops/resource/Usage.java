@@ -1,0 +1,38 @@
+package dev.stardust.ops.resource;
+
+import java.util.List;
+
+/** The API operation that reports the disk usage of the cluster. */
+public final class Usage {
+    public static final Operation<Void, DiskSpace> GET = Operation.get(
+            "/usage", DiskSpace.class, "Return the logical size of all data, its stored size, and their ratio.");
+
+    private Usage() {}
+
+    /**
+     * The disk usage of the cluster.
+     *
+     * @param logicalBytes the space that all objects would take as separate sparse files
+     * @param storedBytes the space that they take on the hosts, including replicas and uncollected garbage
+     * @param ratio the logical size divided by the stored size; 0 if nothing is stored
+     * @param warnings why hosts or objects are not counted
+     */
+    public record DiskSpace(
+            long logicalBytes,
+            long storedBytes,
+            double ratio,
+            List<TypeSpace> types,
+            List<HostSpace> hosts,
+            List<String> warnings) {}
+
+    /** The number and logical size of the objects of one type. */
+    public record TypeSpace(String type, int count, long logicalBytes) {}
+
+    /**
+     * The stored data of a host.
+     *
+     * @param chunkBytes its compressed chunks
+     * @param writableBytes its writable layers, which hold the writes that are not deduplicated
+     */
+    public record HostSpace(String host, long chunkBytes, long writableBytes) {}
+}

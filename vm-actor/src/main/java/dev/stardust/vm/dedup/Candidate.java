@@ -1,0 +1,76 @@
+package dev.stardust.vm.dedup;
+
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.spec.Shape;
+import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.start.HostDisks;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * A disk or volume whose writes may be deduplicated.
+ *
+ * @param index its position among the VM's disks, followed by its volumes
+ */
+record Candidate(ResolvedSpec vm, int index) {
+    /** Every worker can read the chunk store, so volumes and strict VMs must opt in. */
+    static List<Candidate> among(List<HostedVms.Vm> vms) {
+        Set<String> withheld = new HashSet<>();
+        Set<String> inUse = new HashSet<>();
+        for (HostedVms.Vm vm : vms) {
+            for (VolumeMount mount : vm.spec().extras().volumes()) {
+                if (!mount.readOnly() && mount.dedup() == null) {
+                    withheld.add(mount.name());
+                }
+                if (!vm.stopped()) {
+                    inUse.add(mount.name());
+                }
+            }
+        }
+        List<Candidate> found = new ArrayList<>();
+        for (HostedVms.Vm vm : vms) {
+            ResolvedSpec spec = vm.spec();
+            int index = 0;
+            for (ResolvedSpec.Disk disk : spec.disks()) {
+                if (!disk.readOnly() && Objects.requireNonNullElse(spec.extras().dedup(), !spec.strict())) {
+                    found.add(new Candidate(spec, index));
+                }
+                index++;
+            }
+            for (VolumeMount mount : spec.extras().volumes()) {
+                boolean usedByOther = vm.stopped() && inUse.contains(mount.name());
+                if (!mount.readOnly() && !withheld.contains(mount.name()) && !usedByOther) {
+                    found.add(new Candidate(spec, index));
+                }
+                index++;
+            }
+        }
+        return found;
+    }
+
+    private Optional<VolumeMount> volume() {
+        int own = vm.disks().size();
+        return index < own
+                ? Optional.empty()
+                : Optional.of(vm.extras().volumes().get(index - own));
+    }
+
+    String serial() {
+        return volume().map(VolumeMount::serial).orElseGet(() -> Shape.disk(index));
+    }
+
+    Path directory(HostDisks disks) {
+        return volume().map(mount -> disks.volumes().folder(mount.name()))
+                .orElseGet(() -> disks.directories().of(vm.name()));
+    }
+
+    /** Returns a name that is unique on the host. */
+    String label() {
+        return volume().map(mount -> "volume " + mount.name()).orElseGet(() -> serial() + " of VM " + vm.name());
+    }
+}

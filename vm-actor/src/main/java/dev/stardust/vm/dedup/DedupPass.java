@@ -1,0 +1,103 @@
+package dev.stardust.vm.dedup;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.store.ChunkSink;
+import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.chunk.store.DiskFullException;
+import dev.stardust.chunk.store.Pace;
+import dev.stardust.chunk.store.WriterLease;
+import dev.stardust.chunk.volume.DedupBatch;
+import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.chunk.volume.Headroom;
+import dev.stardust.chunk.volume.OverlayFiles;
+import dev.stardust.chunk.volume.OverlaySealer;
+import dev.stardust.vm.start.HostDisks;
+import dev.stardust.vm.volume.DiskHolds;
+import java.io.File;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** Moves one batch of a disk's writes into this host's chunk store. */
+final class DedupPass implements ChunkSink {
+    private final ChunkNode chunks;
+    private final HostDisks disks;
+    private final DiskHolds.Task task;
+    private final Pace pace;
+    private final File device;
+    private final long leastFreeBytes;
+    private final AtomicLong garbageBytes = new AtomicLong();
+
+    DedupPass(ChunkNode chunks, HostDisks disks, DiskHolds.Task task, long bytesPerSecond) {
+        this.chunks = chunks;
+        this.disks = disks;
+        this.task = task;
+        pace = new Pace(bytesPerSecond);
+        device = chunks.store().folder().toFile();
+        // On a full disk, a pass still needs a little space to release the chunks that a guest has discarded.
+        long headroom = Headroom.of(device.getTotalSpace());
+        leastFreeBytes = spareBytes() > 0 ? 2 * headroom : headroom / 2;
+    }
+
+    /** A batch is stored twice until it is committed, which must not make the host count as full. */
+    private long spareBytes() {
+        return Math.max(0, device.getUsableSpace() - 3 * Headroom.of(device.getTotalSpace())) / 2;
+    }
+
+    /** Returns whether a batch was found. */
+    boolean run(DiskLayers files, DiskOwner owner, boolean discardsOnly) throws IOException {
+        DedupBatch batch = task.step(() -> owner.select(discardsOnly ? 0 : spareBytes()));
+        if (batch.regions().isEmpty()) {
+            return false;
+        }
+        WriterLease lease = chunks.store().lease();
+        try (lease) {
+            ChunkTier cluster = chunks.tier();
+            Optional<OverlayFiles> previous = OverlayFiles.active(files);
+            OverlaySealer.Result sealed = OverlaySealer.seal(files, batch, cluster, this);
+            ChunkId root = ManifestStore.write(sealed.manifest(), this);
+            sync();
+            ManifestStore.write(sealed.manifest(), cluster); // Every host reads it during garbage collection.
+            cluster.sync();
+            boolean active = task.step(() -> {
+                disks.writeOverlay(batch.overlay(files), sealed.manifest(), root);
+                return owner.commit(batch);
+            });
+            if (active) {
+                previous.ifPresent(disks::releaseOverlay);
+                garbageBytes.set(sealed.supersededBytes());
+            }
+        }
+        return true;
+    }
+
+    /** Returns whether the host has too little space for a pass to take any new data. */
+    boolean lacksSpace() {
+        return spareBytes() < 2 << 20;
+    }
+
+    /** Returns an upper bound of the data that this pass left unreferenced, also after a failure. */
+    long garbageBytes() {
+        return garbageBytes.get();
+    }
+
+    @Override
+    public synchronized int put(ChunkId id, ByteBuffer raw) throws IOException {
+        task.check();
+        if (device.getUsableSpace() < leastFreeBytes) {
+            throw new DiskFullException(device.toPath());
+        }
+        pace.took(raw.remaining());
+        int stored = chunks.store().put(id, raw);
+        garbageBytes.addAndGet(stored);
+        return stored;
+    }
+
+    @Override
+    public void sync() throws IOException {
+        chunks.store().sync();
+    }
+}

@@ -1,0 +1,210 @@
+package dev.stardust.vm.dedup;
+
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.chunk.volume.MachineDisk;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.start.HostDisks;
+import dev.stardust.vm.volume.DiskHolds;
+import dev.stardust.vm.worker.WorkerException;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+
+/**
+ * Deduplicates the writes of this host's VMs in the background. Disks take turns, one batch at a time.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class Deduplicator implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(Deduplicator.class);
+    private static final long TICK_MS = 1_000;
+
+    /** Superseded chunks may take a twentieth of the file system. */
+    private static final int GARBAGE_DIVISOR = 20;
+
+    /** The worker is from an older version, or the VM has stopped. */
+    private static final Set<WorkerException.Code> EXPECTED =
+            Set.of(WorkerException.Code.UNKNOWN_OP, WorkerException.Code.NO_SUCH_VM, WorkerException.Code.LOST);
+
+    private final Catalog catalog;
+    private final ChunkNode chunks;
+    private final HostDisks disks;
+    private final HostedVms vms;
+    private final GarbageBudget garbage;
+    private final ScheduledExecutorService thread = Daemons.one("dedup");
+
+    /** By disk label. */
+    private final Map<String, Observation> observed = new HashMap<>();
+
+    private long scannedNs = System.nanoTime();
+    private volatile DiskHolds.Task current;
+
+    /** Tracks a disk by the modification time of its top layer, so that an idle disk is not opened again. */
+    private static final class Observation {
+        private FileTime modified;
+        private long sinceNs;
+        private boolean done;
+        private boolean failing;
+
+        /** Returns for how many milliseconds the disk has been unchanged, at least. */
+        long update(FileTime latest) {
+            if (!latest.equals(modified)) {
+                modified = latest;
+                sinceNs = System.nanoTime();
+                done = false;
+            }
+            return elapsedMs(sinceNs);
+        }
+    }
+
+    /** Starts the background thread. Only Linux can free the space of deduplicated blocks. */
+    public Deduplicator(Catalog catalog, ChunkNode chunks, HostDisks disks, HostedVms vms) {
+        this.catalog = catalog;
+        this.chunks = chunks;
+        this.disks = disks;
+        this.vms = vms;
+        garbage = new GarbageBudget(
+                chunks.store()::epoch,
+                this::requestCollection,
+                chunks.store().folder().toFile().getTotalSpace() / GARBAGE_DIVISOR);
+        if (HostSystem.IS_LINUX) {
+            Daemons.every(thread, TICK_MS, "deduplicating disks", this::scanIfDue);
+        }
+    }
+
+    private static long elapsedMs(long sinceNs) {
+        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - sinceNs);
+    }
+
+    private void requestCollection() {
+        catalog.change(
+                        "requesting garbage collection",
+                        picture -> new Change<>(List.of(), List.of(Kind.GARBAGE.put("dedup", true)), null))
+                .toCompletableFuture()
+                .join();
+    }
+
+    /** During an upgrade, garbage collection does not run. */
+    private boolean isOn() {
+        Picture picture = catalog.now();
+        return !thread.isShutdown()
+                && ClusterSetting.DEDUP.isOn(picture)
+                && picture.allHaveLevel(HostEntry.STORAGE_LEVEL);
+    }
+
+    private boolean isDue() {
+        return elapsedMs(scannedNs) >= ClusterSetting.DEDUP_AFTER.ms(catalog.now()) / 2;
+    }
+
+    private void scanIfDue() {
+        if (!isDue() || !isOn()) {
+            return;
+        }
+        scannedNs = System.nanoTime();
+        List<Candidate> pending = candidates();
+        observed.keySet().retainAll(pending.stream().map(Candidate::label).collect(Collectors.toSet()));
+        do {
+            pending.removeIf(disk -> !isOn() || !visit(disk));
+        } while (!pending.isEmpty() && !isDue());
+        garbage.report();
+    }
+
+    private List<Candidate> candidates() {
+        try {
+            return Candidate.among(vms.all());
+        } catch (IOException e) {
+            throw new UncheckedIOException(e.getMessage(), e);
+        }
+    }
+
+    /** Returns whether the disk may have another batch. */
+    private boolean visit(Candidate disk) {
+        Observation seen = observed.computeIfAbsent(disk.label(), label -> new Observation());
+        try (DiskHolds.Task task = disks.holds().start(disk.directory(disks))) {
+            current = task;
+            try {
+                boolean more = deduplicate(disk, seen, task);
+                seen.failing = false;
+                return more;
+            } catch (IOException | RuntimeException e) {
+                task.check();
+                report(disk, seen, Causes.of(e));
+            }
+        } catch (CancellationException e) {
+            LOG.debug("deduplication of {} yields to a command", disk.label());
+        }
+        return false;
+    }
+
+    private static void report(Candidate disk, Observation seen, Throwable cause) {
+        boolean expected = cause instanceof NoSuchFileException
+                || (cause instanceof WorkerException e && EXPECTED.contains(e.code()));
+        LOG.atLevel(expected || seen.failing ? Level.DEBUG : Level.INFO)
+                .log("cannot deduplicate {} now, and will retry: {}", disk.label(), Causes.text(cause));
+        seen.failing |= !expected;
+    }
+
+    private boolean deduplicate(Candidate disk, Observation seen, DiskHolds.Task task) throws IOException {
+        DiskLayers files = task.step(() -> disks.layers(disk.vm(), disk.index(), 0));
+        Path top = files.delta(files.top());
+        long afterMs = ClusterSetting.DEDUP_AFTER.ms(catalog.now());
+        boolean idle = seen.update(Files.getLastModifiedTime(top)) >= afterMs;
+        HostedVms.Vm vm = seen.done ? null : vms.find(disk.vm().name()).orElse(null);
+        if (vm == null || !vm.spec().equals(disk.vm()) || (vm.stopped() ? !idle : vm.machine() == null)) {
+            return false;
+        }
+        DiskOwner owner = vm.stopped() ? open(files, task) : new DiskOwner.Worker(vm.machine(), disk.serial(), afterMs);
+        DedupPass pass =
+                new DedupPass(chunks, disks, task, Long.parseLong(ClusterSetting.DEDUP_RATE.in(catalog.now())) << 20);
+        boolean discardsOnly = garbage.isExhausted() || pass.lacksSpace();
+        try {
+            boolean more = pass.run(files, owner, discardsOnly);
+            seen.done = idle && !more && !discardsOnly;
+            if (vm.stopped()) {
+                seen.modified = task.step(() -> Files.getLastModifiedTime(top)); // Only the pass has changed it.
+            }
+            return more;
+        } finally {
+            garbage.add(pass.garbageBytes());
+        }
+    }
+
+    private DiskOwner open(DiskLayers files, DiskHolds.Task task) throws IOException {
+        MachineDisk disk =
+                task.open(() -> MachineDisk.open(files, MachineDisk.Ground.of(chunks.tier()), MachineDisk.Use.WRITE));
+        return new DiskOwner.Node(disk.deduplication());
+    }
+
+    @Override
+    public void close() {
+        thread.shutdown();
+        DiskHolds.Task task = current;
+        if (task != null) {
+            task.close();
+        }
+        Daemons.finish(thread, "deduplication");
+    }
+}

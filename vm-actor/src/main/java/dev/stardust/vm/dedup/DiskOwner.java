@@ -1,0 +1,51 @@
+package dev.stardust.vm.dedup;
+
+import dev.stardust.chunk.volume.DedupBatch;
+import dev.stardust.chunk.volume.DiskDeduplication;
+import dev.stardust.vm.disk.DiskOps;
+import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.worker.WorkerCodec;
+import java.io.IOException;
+import java.time.Duration;
+
+/** The process that has a disk open for writing: a worker, or the node for a stopped VM. See {@link DiskDeduplication}. */
+interface DiskOwner {
+    DedupBatch select(long maxBytes) throws IOException;
+
+    boolean commit(DedupBatch batch) throws IOException;
+
+    record Node(DiskDeduplication disk) implements DiskOwner {
+        @Override
+        public DedupBatch select(long maxBytes) throws IOException {
+            return disk.select(0, maxBytes);
+        }
+
+        @Override
+        public boolean commit(DedupBatch batch) throws IOException {
+            return disk.commit(batch.id());
+        }
+    }
+
+    record Worker(RemoteMachine machine, String serial, long idleMs) implements DiskOwner {
+        private static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+        @Override
+        public DedupBatch select(long maxBytes) {
+            return ask(DiskOps.DEDUP_SELECT, new DiskOps.Select(serial, idleMs, maxBytes), DedupBatch.class);
+        }
+
+        @Override
+        public boolean commit(DedupBatch batch) {
+            return ask(DiskOps.DEDUP_COMMIT, new DiskOps.Commit(serial, batch.id()), DiskOps.Committed.class)
+                    .active();
+        }
+
+        private <T> T ask(String operation, Object arguments, Class<T> response) {
+            return WorkerCodec.fromTree(
+                    machine.request(operation, arguments, TIMEOUT)
+                            .toCompletableFuture()
+                            .join(),
+                    response);
+        }
+    }
+}
