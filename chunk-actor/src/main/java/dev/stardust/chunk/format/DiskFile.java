@@ -26,6 +26,7 @@ public final class DiskFile implements DiskData {
     private final Path path;
     private final boolean temporary;
     private final ContainerConfig container;
+    private boolean createdFromFiles;
 
     private DiskFile(String name, RawFile raw, Path path, boolean temporary, ContainerConfig container) {
         this.name = name;
@@ -102,8 +103,10 @@ public final class DiskFile implements DiskData {
             }
             Path copy = Files.createTempFile(Files.createDirectories(folder), "converted-", ".raw");
             try {
+                boolean fromFiles = Files.isDirectory(current) || ArchiveImage.is(current);
                 ContainerConfig container = maker.make(current, copy, folder).orElse(null);
                 DiskFile disk = new DiskFile(name, RawFile.open(copy), copy, true, container);
+                disk.createdFromFiles = fromFiles;
                 delete(current, source);
                 return disk;
             } catch (IOException | RuntimeException e) {
@@ -232,6 +235,11 @@ public final class DiskFile implements DiskData {
     @Override
     public long sizeBytes() throws IOException {
         return raw.sizeBytes();
+    }
+
+    @Override
+    public long[] boundaries() throws IOException {
+        return createdFromFiles ? FileBoundaries.of(path) : new long[0];
     }
 
     @Override

@@ -28,6 +28,11 @@ public interface DiskData extends AutoCloseable {
      */
     long sizeBytes() throws IOException;
 
+    /** Returns the offsets at which a chunk must end, in ascending order. Internal: not part of the supported API. */
+    default long[] boundaries() throws IOException {
+        return new long[0];
+    }
+
     @Override
     void close() throws IOException;
 }

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.manifest;
 
+import java.util.Arrays;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.chunk.NativeBuffer;
@@ -51,6 +52,7 @@ public final class ImageImporter {
     public ImportResult importImage(DiskData data, boolean digest, Progress progress) throws IOException {
         try (DataChunker chunker = new DataChunker(sink, FastCdc.DISK, threads);
                 StreamDigest sha256 = digest ? new Sha256Thread(WINDOW_BYTES) : StreamDigest.none(WINDOW_BYTES)) {
+            long[] boundaries = data.boundaries();
             long position = 0;
             while (true) {
                 NativeBuffer window = sha256.take();
@@ -60,7 +62,7 @@ public final class ImageImporter {
                 }
                 zeros(position, data.offset(), data.expectedBytes(), sha256, progress);
                 sha256.digest(window, n);
-                chunker.data(data.offset(), window.address(), n);
+                split(chunker, boundaries, data.offset(), window.address(), n);
                 position = data.offset() + n;
                 progress.bytes(position, data.expectedBytes());
             }
@@ -74,6 +76,19 @@ public final class ImageImporter {
             return new ImportResult(
                     root, manifest, size, whole, manifest.count(), chunker.newChunks(), chunker.storedBytes());
         }
+    }
+
+    private static void split(DataChunker chunker, long[] boundaries, long offset, long address, int length)
+            throws IOException {
+        int found = Arrays.binarySearch(boundaries, offset);
+        int done = 0;
+        for (int i = found < 0 ? -found - 1 : found; i < boundaries.length && boundaries[i] <= offset + length; i++) {
+            int end = (int) (boundaries[i] - offset);
+            chunker.data(offset + done, address + done, end - done);
+            chunker.boundary();
+            done = end;
+        }
+        chunker.data(offset + done, address + done, length - done);
     }
 
     /** Hashes a hole in steps, so that progress is still reported while a large hole is hashed. */

@@ -1,5 +1,6 @@
 package dev.stardust.ops.api;
 
+import dev.stardust.ops.resource.Distribution;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -48,6 +49,7 @@ final class OpenApi {
             Checks.class,
             Clusters.class,
             Deployments.class,
+            Distribution.class,
             GuestGc.class,
             Guests.class,
             Images.class,

@@ -10,6 +10,9 @@ import me.tongfei.progressbar.ProgressBarStyle;
 final class ByteProgress implements AutoCloseable {
     private final String label;
     private final boolean shown = Terminal.interactive();
+    /** Progress may be reported by threads that have no context. */
+    private final CliContext context = CliContext.current();
+
     private ProgressBar bar;
 
     private ByteProgress(String label) {
@@ -31,8 +34,8 @@ final class ByteProgress implements AutoCloseable {
                     .setInitialMax(totalBytes > 0 ? totalBytes : -1)
                     .setUnit(" MiB", 1 << 20)
                     .setStyle(ProgressBarStyle.ASCII);
-            if (!CliContext.current().ownsProcess()) {
-                PrintStream err = CliContext.current().err();
+            if (!context.ownsProcess()) {
+                PrintStream err = context.err();
                 builder.setConsumer(new ConsoleProgressBarConsumer(err));
             }
             bar = builder.build();

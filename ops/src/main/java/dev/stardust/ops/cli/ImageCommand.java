@@ -25,6 +25,7 @@ import picocli.CommandLine.Spec;
             ImageBuildCommand.class,
             ImagePullCommand.class,
             ImagePushCommand.class,
+            ImageWarmCommand.class,
             ImageCommand.Ls.class,
             ImageInspectCommand.class,
             ImageStoreCommands.Export.class,

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.chunk.distribution.ImageAddress;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.resource.Images.Sought;
 import java.util.Map;
@@ -15,12 +16,11 @@ import picocli.CommandLine.Spec;
         name = "pull",
         mixinStandardHelpOptions = true,
         description = {
-            "Pull a container image from a registry.",
-            "Uses the credentials stored by 'docker login' or 'podman login'. Data that is already"
-                    + " present is not downloaded again. Pulling again replaces the image if it has changed in the"
-                    + " registry."
+            "Pull an image from a registry, directory, bucket or web server.",
+            "For a registry, uses the credentials stored by 'docker login' or 'podman login'. Data that is already"
+                    + " present is not downloaded again. Pulling again replaces the image if it has changed."
         },
-        footer = {"stardust image pull debian:12", "stardust image pull --name app registry.example.com/team/app:1.4"})
+        footer = {"stardust image pull debian:12", "stardust image pull --name app registry.example.com/team/app:1.4", "stardust image pull https://example.com/images/app"})
 final class ImagePullCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
@@ -38,13 +38,16 @@ final class ImagePullCommand implements Callable<Integer> {
     @Option(names = "--plain-http", description = "Connect to the registry over HTTP instead of HTTPS.")
     private boolean plainHttp;
 
+    @Option(names = "--trusted-only", description = "Reject the image unless it is signed by a key in the node's trusted-signers file. Not for registries.")
+    private boolean trustedOnly;
+
     @Mixin
     private BootOptions boot;
 
     @Parameters(
             paramLabel = "NAME[:TAG|@DIGEST]",
             description = "Image reference, as for 'docker pull'. Without a registry host, the node's --registry is"
-                    + " used, else docker.io.")
+                    + " used, else docker.io. For an image from 'stardust image push', give REPOSITORY/NAME[@HASH], where REPOSITORY is a URL or a directory (./DIR or /DIR).")
     private String word;
 
     @Spec
@@ -52,11 +55,30 @@ final class ImagePullCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
+        if (ImageAddress.isLocation(word)) {
+            return pullPublished();
+        }
+        if (trustedOnly) {
+            throw new CliException(CliException.USAGE, "--trusted-only does not apply to registries: pull from a URL, or from a directory such as ./images/app");
+        }
         ApiClient client = node.client();
         Sought sought = ImagePull.seek(client, word, true);
         String image = name != null ? name : sought.image() != null ? sought.image() : sought.name();
         JsonNode pulled = ImagePull.byNode(client, sought, image, plainHttp, boot.isGiven() ? boot.json() : Map.of());
         output.print(spec.commandLine().getOut(), pulled, out -> ImageImport.show(out, image, pulled));
+        return 0;
+    }
+
+    private int pullPublished() {
+        if (plainHttp || boot.isGiven()) {
+            throw new CliException(CliException.USAGE, "--plain-http and the boot options apply only to registries: omit them, because a published image has its own boot settings");
+        }
+        JsonNode pulled = PublishedImages.pull(node.client(), word, name, trustedOnly, false);
+        String image = pulled.path("name").asText();
+        output.print(spec.commandLine().getOut(), pulled, out -> {
+            ImageImport.show(out, image, pulled);
+            out.printf("%s: %s received%n", image, Units.bytes(pulled.path("receivedBytes").asLong()));
+        });
         return 0;
     }
 }

@@ -65,8 +65,8 @@ final class NodeSettingOptions {
     @Option(
             names = "--trusted-only",
             paramLabel = "on|off",
-            description = "Accept only bundles that are signed by a key in the trusted-signers file of the data"
-                    + " directory (default: off).")
+            description = "Accept only bundles and published images that are signed by a key in the trusted-signers"
+                    + " file of the data directory (default: off).")
     private String trustedOnly;
 
     @Option(
@@ -119,6 +119,19 @@ final class NodeSettingOptions {
     private String registryMirror;
 
     @Option(
+            names = "--serve-images",
+            paramLabel = "DIR",
+            description = "Serve the images that 'stardust image push' wrote to DIR over HTTP, read-only and without"
+                    + " authentication (default: off).")
+    private Path serveImages;
+
+    @Option(
+            names = "--serve-images-address",
+            paramLabel = "HOST:PORT",
+            description = "Listen on this address for --serve-images (default: port 7780 of the --bind address).")
+    private String serveImagesAddress;
+
+    @Option(
             names = "--zstd-level",
             paramLabel = "N",
             description = "Set the zstd compression level for chunks, from 1 (fastest) to 19 (smallest) (default: "
@@ -154,6 +167,8 @@ final class NodeSettingOptions {
         put(options, "accel", accel);
         put(options, "registry", registry);
         put(options, "registry-mirror", registryMirror);
+        put(options, "serve-images", serveImages == null ? null : serveImages.toAbsolutePath());
+        put(options, "serve-images-address", serveImagesAddress);
         put(options, "zstd-level", zstdLevel);
         put(options, "mtu", mtu);
         put(options, "fast-boot", fastBoot);

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.chunk.distribution.ImageAddress;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Vms;
@@ -237,6 +238,7 @@ final class RunCommand implements Callable<Integer> {
             paramLabel = "IMAGE",
             description = {
                 "What to run: the name of an image in the cluster;",
+                "or the URL of an image from 'stardust image push', which starts while it is still loading;",
                 "or the path or URL of a .smolmachine bundle from 'stardust pack', which resumes where it"
                         + " was packed;",
                 "or the path of an .iso file, which is imported and booted from the CD drive."
@@ -271,7 +273,7 @@ final class RunCommand implements Callable<Integer> {
                     word + " is a bundle, but 'run' recognizes bundles by the suffix " + BundleRun.SUFFIX
                             + ": rename the file");
         }
-        bundle.requireNone();
+        bundle.requireNone(isPublishedImage());
         if (alone) {
             throw new CliException(CliException.USAGE, "--alone applies only to a " + BundleRun.SUFFIX + " bundle");
         }
@@ -318,6 +320,10 @@ final class RunCommand implements Callable<Integer> {
         }
         print(result);
         return 0;
+    }
+
+    private boolean isPublishedImage() {
+        return word != null && ImageAddress.isLocation(word) && !word.endsWith(".iso");
     }
 
     private int runBundle() throws IOException {
@@ -446,7 +452,9 @@ final class RunCommand implements Callable<Integer> {
             ofImage.addTo(vm, word, command);
             put(vm, "cmdline", args);
             ApiClient client = node.client();
-            String image = ImagePull.ensure(client, word, err);
+            String image = isPublishedImage()
+                    ? PublishedImages.pullToRun(client, word, bundle.trustedOnly(), err)
+                    : ImagePull.ensure(client, word, err);
             name = name != null ? name : ImageOptions.nameFor(image);
             vm.put("image", image);
             vm.put("name", name);

@@ -73,6 +73,7 @@ public final class Member implements AutoCloseable {
     private StorageRuntime storage;
     private VmRuntime vms;
     private Keepers keepers;
+    private ImageLoader imageLoader;
     private ClusterNode<NodeGuardian.Command> node;
 
     private Member(Settings settings, Identity identity, RaftRegistry registry, Credentials credentials) {
@@ -153,6 +154,8 @@ public final class Member implements AutoCloseable {
         components.add(new ChunkReplicator(hostId, registry, catalog, chunks(), (long) settings.copyMibs() << 20));
         components.add(new DiskSpaceMonitor(hostId, registry, keepers.events(), data));
         components.add(keepers).startAfterActors(this);
+        imageLoader = components.add(new ImageLoader(this));
+        ImageServer.start(settings).ifPresent(components::add);
         guardian.awaitInventory();
     }
 
@@ -269,6 +272,11 @@ public final class Member implements AutoCloseable {
 
     public ChunkStore store() {
         return storage.store();
+    }
+
+    /** Internal: not part of the supported API. */
+    public ImageLoader imageLoader() {
+        return imageLoader;
     }
 
     public Keepers keepers() {

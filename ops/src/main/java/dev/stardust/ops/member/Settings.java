@@ -70,7 +70,7 @@ public record Settings(
         int copyMibs,
         boolean insecure,
         Map<String, String> storage) {
-    private static final Set<String> STORAGE_FLAGS = Set.of("--l2-dir");
+    private static final Set<String> STORAGE_FLAGS = Set.of("--serve-images", "--serve-images-address", "--l2-dir");
 
     private static final Set<String> FLAGS = Set.of(
             "--data",

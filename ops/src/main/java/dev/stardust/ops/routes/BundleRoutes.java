@@ -61,7 +61,7 @@ final class BundleRoutes {
     private static final int MAX_DOWNLOADS = 4;
 
     /** A web server is assumed to be this many times slower than a disk. */
-    private static final int WEB_DIVISOR = 8;
+    static final int WEB_DIVISOR = 8;
 
     private final AsyncPermits downloads = new AsyncPermits(MAX_DOWNLOADS);
     private final AsyncPermits files = new AsyncPermits(MAX_DOWNLOADS);

@@ -22,6 +22,7 @@ public final class MemberRoutes {
         ImageRoutes images = new ImageRoutes(settings, uploads, node);
         images.addTo(routes);
         new RegistryRoutes(settings, uploads, node, images).addTo(routes);
+        new DistributionRoutes(settings, uploads, node).addTo(routes);
         new KernelRoutes(settings, uploads, node).addTo(routes);
         new SecureBootRoutes(node).addTo(routes);
         new BaseRoutes(node).addTo(routes);

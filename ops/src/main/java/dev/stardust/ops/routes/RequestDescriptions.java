@@ -1,5 +1,6 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.ops.resource.Distribution;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Deployments;
@@ -34,6 +35,8 @@ final class RequestDescriptions {
             Map.entry(Deployments.ROLL_BACK, "roll deployment %s back"),
             Map.entry(Deployments.QUOTA, "set or show the quota of deployment %s"),
             Map.entry(Deployments.REMOVE, "remove deployment %s"),
+            Map.entry(Distribution.DESCRIBE, "publish image %s"),
+            Map.entry(Distribution.PULL, "pull a published image"),
             Map.entry(GuestGc.INIT, "prepare VM %s for garbage collection"),
             Map.entry(GuestGc.COLLECT, "collect garbage in VM %s"),
             Map.entry(Guests.BEGIN, "run a command in VM %s, or attach to it"),

@@ -52,8 +52,8 @@ public final class ChunkBatch {
         return out.toByteArray();
     }
 
-    /** Fetches chunks and verifies each against its id. */
-    static List<byte[]> ask(Node node, Collection<ChunkId> ids) throws IOException {
+    /** Fetches chunks and verifies each against its id. Internal: not part of the supported API. */
+    public static List<byte[]> ask(Node node, Collection<ChunkId> ids) throws IOException {
         ByteBuffer question = ByteBuffer.allocate(ids.size() * ChunkId.BYTES);
         ids.forEach(id -> question.put(id.toBytes()));
         ByteBuffer answer = ByteBuffer.wrap(node.answer(question.array()));

@@ -1,5 +1,8 @@
 package dev.stardust.vm.bundle;
 
+import dev.stardust.chunk.distribution.DistributionException;
+import dev.stardust.chunk.distribution.NameFile;
+import java.util.Optional;
 import dev.stardust.chunk.chunk.ChunkId;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -74,10 +77,30 @@ public record Signer(String key, String name) {
 
     /** Verifies a bundle's signature against a public key. */
     static boolean signed(byte[] key, ChunkId root, byte[] signature) {
+        return verify(key, message(root), signature);
+    }
+
+    /**
+     * Verifies the name file of a published image. Internal: not part of the supported API.
+     *
+     * @return its signer, or empty if it is unsigned or the signer is not in {@code trusted}
+     * @throws IOException if the signature is invalid
+     */
+    public static Optional<Signer> ofImage(NameFile file, List<Signer> trusted) throws IOException {
+        Base64.Decoder base64 = Base64.getDecoder();
+        if (file.signer() != null
+                && !verify(base64.decode(file.signer()), file.signedBytes(), base64.decode(file.signature()))) {
+            throw new DistributionException("the signature of the published image " + file.name()
+                    + " is invalid, so its name file was modified or damaged: ask the publisher to push it again");
+        }
+        return trusted.stream().filter(signer -> signer.key().equals(file.signer())).findFirst();
+    }
+
+    private static boolean verify(byte[] key, byte[] message, byte[] signature) {
         try {
             Signature check = Signature.getInstance(ALGORITHM);
             check.initVerify(publicKey(key));
-            check.update(message(root));
+            check.update(message);
             return check.verify(signature);
         } catch (GeneralSecurityException e) {
             return false; // The key or the signature is malformed.

@@ -1,5 +1,6 @@
 package dev.stardust.vm.bundle;
 
+import dev.stardust.chunk.distribution.NameFile;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import java.io.IOException;
@@ -110,11 +111,21 @@ public final class SigningKey {
         return signer;
     }
 
+    /** Signs the name file of a published image. Internal: not part of the supported API. */
+    public NameFile sign(NameFile file) {
+        String signature = Base64.getEncoder().encodeToString(sign(file.signedBytes()));
+        return new NameFile(file.name(), file.manifest(), signer.key(), signature);
+    }
+
     byte[] sign(ChunkId root) {
+        return sign(Signer.message(root));
+    }
+
+    private byte[] sign(byte[] message) {
         try {
             Signature signature = Signature.getInstance(Signer.ALGORITHM);
             signature.initSign(key);
-            signature.update(Signer.message(root));
+            signature.update(message);
             return signature.sign();
         } catch (GeneralSecurityException e) {
             throw new IllegalStateException("cannot sign with the key", e);

@@ -78,6 +78,7 @@ public final class Kind<T> {
     public static final Kind<MoveEntry> MIGRATIONS = json("migrations/", MoveEntry.class);
 
     public static final Kind<ImageEntry> IMAGES = json("images/", ImageEntry.class);
+    public static final Kind<ImageLoad> IMAGE_LOADS = json("image-loads/", ImageLoad.class);
     public static final Kind<KernelEntry> KERNELS = json("kernels/", KernelEntry.class);
 
     /** The certificates that Secure Boot trusts, as DER in Base64, by SHA-256 fingerprint. */
@@ -144,6 +145,7 @@ public final class Kind<T> {
             BOOKINGS,
             MIGRATIONS,
             IMAGES,
+            IMAGE_LOADS,
             KERNELS,
             BOOT_CERTIFICATES,
             SIGNED_BUILDS,

@@ -112,6 +112,8 @@ public final class Roots {
             if (image.boot() != null && image.boot().own() != null) {
                 files(who, image.boot().own().image(), image.boot().own().initrd());
             }
+        } else if (value instanceof ImageLoad) {
+            manifest(kind.name(who), who);
         } else if (value instanceof KernelEntry kernel) {
             files(who, kernel.image(), kernel.modules());
         } else if (value instanceof VolumeEntry volume) {

@@ -1,0 +1,119 @@
+package dev.stardust.chunk.distribution;
+
+import java.nio.ByteBuffer;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.store.ChunkTier;
+import java.util.Collection;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import dev.stardust.cluster.protocol.Daemons;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.io.IOException;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import dev.stardust.chunk.manifest.Progress;
+import java.util.Set;
+import dev.stardust.chunk.ring.Supply;
+import java.io.UncheckedIOException;
+/** Loads a published image into the cluster. While it is offered, chunks that any host asks for are loaded at once. */
+public final class ClusterDownload implements Supply, AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterDownload.class);
+    private static final int DEMAND_THREADS = 6;
+    private static final int PROBE_CHUNKS = 4096;
+    /** The threads that are looking for chunks in the cluster. No site must serve their requests. */
+    private static final Set<Thread> PROBING = ConcurrentHashMap.newKeySet();
+
+    private final Download download;
+    private final ChunkNode node;
+    /** Separate from {@link #demand}, so that a stalled server does not delay the readers of chunks that are here. */
+    private final ExecutorService lookup = Executors.newSingleThreadExecutor(Daemons.named("image-lookup"));
+
+    private final ExecutorService demand = Executors.newFixedThreadPool(DEMAND_THREADS, Daemons.named("image-demand"));
+    
+    
+
+    public ClusterDownload(Download download, ChunkNode node) {
+        this.download = download;
+        this.node = node;
+    }
+
+    /** Starts to serve requests for the image's chunks. */
+    public void offer() {
+        node.add(this);
+    }
+
+    @Override
+    public CompletableFuture<Void> hurry(Collection<ChunkId> ids) {
+        CompletableFuture<Void> done = CompletableFuture.completedFuture(null);
+        List<ChunkId> offered = ids.stream().filter(download::offers).toList();
+        if (offered.isEmpty() || PROBING.contains(Thread.currentThread())) {
+            return done;
+        }
+        return done.thenComposeAsync(
+                ready -> isComplete(offered) ? done : done.thenRunAsync(() -> fetchNow(offered), demand), lookup);
+    }
+
+    private boolean isComplete(List<ChunkId> ids) {
+        try {
+            return download.missing(ids).isEmpty();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private void fetchNow(List<ChunkId> ids) {
+        try {
+            download.fetch(ids, Progress.NONE);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** Returns once the chunks are durable and replicated. Only chunks that the cluster lacks come from the site. */
+    public void load(List<ChunkId> ids) throws IOException {
+        load(download, node, ids, Progress.NONE);
+    }
+
+    /** Like {@link #load(List)}, for an image that no VM uses yet. */
+    public static void load(Download download, ChunkNode node, List<ChunkId> ids, Progress progress) throws IOException {
+        ChunkTier tier = node.tier();
+        if (hasPeers(node) || node.remote().isPresent()) {
+            probe(tier, download.missing(ids));
+        }
+        download.fetch(ids, progress);
+        if (hasPeers(node)) {
+            for (ChunkId id : ids) {
+                tier.put(id, ByteBuffer.wrap(tier.fetch(id)));
+            }
+        }
+        tier.sync();
+    }
+
+    private static boolean hasPeers(ChunkNode node) {
+        return !node.currentRing().members().equals(Set.of(node.host()));
+    }
+
+    private static void probe(ChunkTier tier, List<ChunkId> ids) {
+        for (int from = 0; from < ids.size(); from += PROBE_CHUNKS) {
+            PROBING.add(Thread.currentThread());
+            try {
+                tier.await(ids.subList(from, Math.min(ids.size(), from + PROBE_CHUNKS)));
+            } catch (IOException e) {
+                LOG.debug("the cluster lacks chunks of a pulled image: {}", e.getMessage());
+            } finally {
+                PROBING.remove(Thread.currentThread());
+            }
+        }
+    }
+
+    @Override
+    public void close() {
+        node.remove(this);
+        download.cancel();
+        lookup.shutdown();
+        demand.shutdown();
+    }
+}

@@ -1,0 +1,186 @@
+package dev.stardust.chunk.distribution;
+
+import java.util.ArrayList;
+import java.util.concurrent.atomic.AtomicLong;
+import java.nio.ByteBuffer;
+import dev.stardust.chunk.chunk.ChunkCodec;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.store.ChunkStore;
+import java.util.Collection;
+import java.util.Comparator;
+import dev.stardust.chunk.chunk.CorruptChunkException;
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.chunk.StoredChunk;
+import java.io.UncheckedIOException;
+import dev.stardust.chunk.distribution.PackIndex.Slot;
+
+/** Copies the chunks of one published image into a chunk store, which verifies them. Thread safe. */
+public final class Download {
+    /** A smaller gap between two wanted chunks costs fewer bytes than the headers of another request. */
+    private static final int MAX_GAP_BYTES = 512;
+
+    private final Repository repository;
+    private final PackIndex index;
+    private final ChunkStore store;
+    private final AtomicLong newChunks = new AtomicLong();
+    private final AtomicLong storedBytes = new AtomicLong();
+    private volatile boolean cancelled;
+
+    /** Reads the image's index. */
+    public Download(Repository repository, ImageManifest manifest, ChunkStore store) throws IOException {
+        this.repository = repository;
+        this.store = store;
+        index = repository.index(manifest);
+    }
+
+    /**
+     * Lists the image's chunks, and stores its metadata. The metadata is downloaded even if the store has it, so that
+     * an image cannot claim a disk of this cluster by the id of its manifest.
+     */
+    public ImageChunks list(ChunkId disk, List<ChunkId> files, ChunkId prefetchList) throws IOException {
+        PackReader reader = new PackReader();
+        ImageChunks chunks = ImageChunks.list(disk, files, prefetchList, id -> {
+            Slot slot = slot(id);
+            return reader.read(slot, slot.end(), chunk -> {
+                byte[] raw = ChunkCodec.decode(chunk);
+                put(chunk);
+                return raw;
+            });
+        });
+        for (ChunkId id : chunks.all()) {
+            slot(id);
+        }
+        return chunks;
+    }
+
+    private Slot slot(ChunkId id) throws DistributionException {
+        return index.find(id).orElseThrow(() -> new DistributionException(
+                "the image in " + repository + " is incomplete, because its index lacks chunk " + id + ": push the image again"));
+    }
+
+    boolean offers(ChunkId id) {
+        return index.find(id).isPresent();
+    }
+
+    /** Returns the chunks that the store lacks. */
+    public List<ChunkId> missing(Collection<ChunkId> ids) throws IOException {
+        List<ChunkId> missing = new ArrayList<>();
+        for (ChunkId id : ids) {
+            if (!store.has(id)) {
+                missing.add(id);
+            }
+        }
+        return missing;
+    }
+
+    /** Returns the uncompressed size of these chunks. */
+    public long rawBytes(Collection<ChunkId> ids) {
+        return ids.stream().flatMap(id -> index.find(id).stream()).mapToLong(Slot::rawLength).sum();
+    }
+
+    /** Downloads the chunks that the store lacks. After a failure, the store keeps the chunks that have arrived. */
+    public void fetch(Collection<ChunkId> ids, Progress progress) throws IOException {
+        Map<BlobRef, List<Slot>> byPack = new LinkedHashMap<>();
+        long totalBytes = 0;
+        for (ChunkId id : missing(ids)) {
+            Slot slot = slot(id);
+            byPack.computeIfAbsent(slot.pack(), pack -> new ArrayList<>()).add(slot);
+            totalBytes += slot.storedLength();
+        }
+        Tally tally = new Tally(progress, totalBytes);
+        Parallel.forEach(byPack.values(), slots -> fetchFromPack(slots, tally));
+    }
+
+    private void fetchFromPack(List<Slot> planned, Tally tally) throws IOException {
+        List<Slot> slots = new ArrayList<>();
+        for (Slot slot : planned) {
+            // A guest or another pull may have requested the chunk in the meantime.
+            if (store.has(slot.id())) {
+                tally.add(slot.storedLength());
+            } else {
+                slots.add(slot);
+            }
+        }
+        slots.sort(Comparator.comparingInt(Slot::offset));
+        PackReader reader = new PackReader();
+        int next = 0;
+        int rangeEnd = 0;
+        for (Slot slot : slots) {
+            rangeEnd = Math.max(rangeEnd, slot.end());
+            while (next < slots.size() && slots.get(next).offset() <= rangeEnd + MAX_GAP_BYTES) {
+                rangeEnd = Math.max(rangeEnd, slots.get(next++).end());
+            }
+            reader.read(slot, rangeEnd, this::put);
+            tally.add(slot.storedLength());
+        }
+    }
+
+    private int put(StoredChunk chunk) throws CorruptChunkException {
+        try {
+            int added = store.put(chunk);
+            newChunks.addAndGet(Integer.signum(added));
+            storedBytes.addAndGet(added);
+            return added;
+        } catch (CorruptChunkException e) {
+            throw e;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e); // A failure of the store must not be retried as one of the site.
+        }
+    }
+
+    private interface Verifier<T> {
+        T accept(StoredChunk chunk) throws CorruptChunkException;
+    }
+
+    /** Keeps the last response, which usually has the next chunk too. */
+    private final class PackReader {
+        private BlobRef pack;
+        private Site.Part part;
+
+        <T> T read(Slot slot, int rangeEnd, Verifier<T> verifier) throws IOException {
+            try {
+                return repository.retrying(slot.pack().path(), () -> attempt(slot, rangeEnd, verifier));
+            } catch (UncheckedIOException e) {
+                throw e.getCause();
+            }
+        }
+
+        private <T> T attempt(Slot slot, int rangeEnd, Verifier<T> verifier) throws IOException {
+            if (!cancelled && !holds(slot)) {
+                part = repository.range(slot.pack(), slot.offset(), rangeEnd - slot.offset());
+                pack = slot.pack();
+            }
+            if (cancelled) {
+                throw new DistributionException("the download from " + repository + " was cancelled");
+            }
+            ByteBuffer bytes = part.bytes().slice(slot.offset() - part.offset(), slot.storedLength());
+            try {
+                return verifier.accept(new StoredChunk(slot.id(), slot.rawLength(), slot.storedLength() < slot.rawLength(), bytes));
+            } catch (CorruptChunkException e) {
+                pack = null;
+                throw e;
+            }
+        }
+
+        private boolean holds(Slot slot) {
+            return slot.pack().equals(pack) && part.offset() <= slot.offset() && slot.end() <= part.offset() + part.bytes().limit();
+        }
+    }
+
+    /** Makes all running and later fetches fail. */
+    void cancel() {
+        cancelled = true;
+    }
+
+    public long newChunks() {
+        return newChunks.get();
+    }
+
+    public long storedBytes() {
+        return storedBytes.get();
+    }
+}

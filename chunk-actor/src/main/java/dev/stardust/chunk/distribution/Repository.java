@@ -1,0 +1,241 @@
+package dev.stardust.chunk.distribution;
+
+import java.util.ArrayList;
+import java.util.concurrent.atomic.AtomicLong;
+import dev.stardust.chunk.chunk.Blake3;
+import java.nio.ByteBuffer;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.chunk.chunk.CorruptChunkException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import dev.stardust.chunk.manifest.Progress;
+import java.util.stream.Stream;
+import java.util.concurrent.TimeUnit;
+/** The published images on a {@link Site}. Verifies what it reads, and retries failed requests. Thread safe. */
+public final class Repository {
+    /** The default limit of nginx for a request body. */
+    static final int MAX_PACK_BYTES = 1 << 20;
+
+    private static final String RECENT = "recent.json";
+    private static final String RECENT_FORMAT = "stardust-recent-images";
+    private static final int MAX_RECENT = 8;
+    private static final int MAX_SMALL_FILE_BYTES = 4096;
+    private static final int ATTEMPTS = 6;
+    private static final Pattern IMMUTABLE = Pattern.compile("blobs/[0-9a-f]{64}|manifests/[0-9a-f]{64}\\.json");
+    private static final Pattern NAME_FILE = Pattern.compile("names/" + ImageAddress.NAME + "\\.json");
+
+    private final Site site;
+    private final long firstPauseMs;
+    private final AtomicLong receivedBytes = new AtomicLong();
+    private final AtomicLong sentBytes = new AtomicLong();
+
+    public Repository(Site site) {
+        this(site, 100);
+    }
+
+    Repository(Site site, long firstPauseMs) {
+        this.site = site;
+        this.firstPauseMs = firstPauseMs;
+    }
+
+    /** Returns whether a file is named by its hash, so that it may be cached forever. */
+    public static boolean isImmutable(String path) {
+        return IMMUTABLE.matcher(path).matches();
+    }
+
+    /** Returns whether a pull may request this path. */
+    public static boolean isImageFile(String path) {
+        return isImmutable(path) || NAME_FILE.matcher(path).matches();
+    }
+
+    public static String contentType(String path) {
+        return path.endsWith(".json") ? "application/json" : "application/octet-stream";
+    }
+
+    public static String namePath(String name) {
+        return "names/" + name + ".json";
+    }
+
+    public static String manifestPath(ChunkId hash) {
+        return "manifests/" + hash + ".json";
+    }
+
+    /** Returns an image's name file. A pinned manifest that the name does not refer to counts as unsigned. */
+    public NameFile resolve(ImageAddress address) throws IOException {
+        Optional<NameFile> found = name(address.name());
+        if (address.pinned() != null) {
+            return found.filter(file -> file.manifest().equals(address.pinned()))
+                    .orElse(new NameFile(address.name(), address.pinned()));
+        }
+        return found.orElseThrow(() -> new ClusterException(ErrorCode.NOT_FOUND,
+                "there is no published image " + address.name() + ": " + describe(namePath(address.name()))
+                        + " is missing or not readable. Use the address that 'stardust image push' printed."
+                        + " For a disk file, use 'stardust image import'; for an OCI registry, omit the scheme"));
+    }
+
+    Optional<NameFile> name(String name) throws IOException {
+        String path = namePath(name);
+        Optional<byte[]> bytes = retrying(path, () -> read(path, MAX_SMALL_FILE_BYTES));
+        return bytes.isEmpty() ? Optional.empty() : Optional.of(NameFile.parse(bytes.get(), name, describe(path)));
+    }
+
+    public ImageManifest manifest(ChunkId hash) throws IOException {
+        String path = manifestPath(hash);
+        return ImageManifest.parse(verified(path, hash, ImageManifest.MAX_BYTES), describe(path));
+    }
+
+    PackIndex index(ImageManifest manifest) throws IOException {
+        return new PackIndex(blob(manifest.index()), manifest.packs(), describe(manifest.index().path()));
+    }
+
+    private byte[] blob(BlobRef blob) throws IOException {
+        return verified(blob.path(), blob.hash(), blob.sizeBytes());
+    }
+
+    private byte[] verified(String path, ChunkId hash, int maxBytes) throws IOException {
+        return retrying(path, () -> {
+            byte[] bytes = read(path, maxBytes).orElseThrow(() -> missing(path));
+            if (!Blake3.hash(bytes).equals(hash)) {
+                throw new CorruptChunkException("its content does not match its hash");
+            }
+            return bytes;
+        });
+    }
+
+    private Optional<byte[]> read(String path, int maxBytes) throws IOException {
+        Optional<byte[]> bytes = site.read(path, maxBytes);
+        bytes.ifPresent(content -> receivedBytes.addAndGet(content.length));
+        return bytes;
+    }
+
+    /** Reads at least a range of a pack, in one attempt. The caller verifies the chunks. */
+    Site.Part range(BlobRef pack, int offset, int length) throws IOException {
+        // A plain GET suits every cache, but a range request does not.
+        Optional<Site.Part> found = length == pack.sizeBytes()
+                ? site.read(pack.path(), length).map(bytes -> new Site.Part(0, ByteBuffer.wrap(bytes)))
+                : site.read(pack.path(), offset, length);
+        Site.Part part = found.orElseThrow(() -> missing(pack.path()));
+        receivedBytes.addAndGet(part.bytes().limit());
+        if (part.offset() + part.bytes().limit() < offset + length) {
+            throw new CorruptChunkException("it is too short");
+        }
+        return part;
+    }
+
+    /** Downloads and verifies an image's blobs without storing them, the boot set first. Returns their number. */
+    public int warm(ImageManifest manifest, boolean bootOnly, Progress progress) throws IOException {
+        List<BlobRef> blobs = new ArrayList<>(List.of(manifest.index()));
+        blobs.addAll(bootOnly ? manifest.packs().subList(0, manifest.bootPacks()) : manifest.packs());
+        Tally tally = new Tally(progress, blobs.stream().mapToLong(BlobRef::sizeBytes).sum());
+        int boot = 1 + manifest.bootPacks();
+        for (List<BlobRef> stage : List.of(blobs.subList(0, boot), blobs.subList(boot, blobs.size()))) {
+            Parallel.forEach(stage, blob -> tally.add(blob(blob).length));
+        }
+        return blobs.size();
+    }
+
+    /** Returns the manifests that were pushed last, newest first. A web server cannot list them. */
+    List<ChunkId> recent() throws IOException {
+        byte[] bytes = retrying(RECENT, () -> read(RECENT, MAX_SMALL_FILE_BYTES)).orElse(new byte[0]);
+        try {
+            return Documents.parse(bytes, RECENT_FORMAT, RECENT,
+                    json -> json.path("manifests").valueStream().limit(MAX_RECENT).map(Documents::id).toList());
+        } catch (DistributionException e) {
+            return List.of(); // The file only saves uploads, and this push replaces it.
+        }
+    }
+
+    /** Makes an image visible under its name. All its other files must have been written. */
+    public void publish(NameFile name) throws IOException {
+        ObjectNode json = Documents.create(RECENT_FORMAT);
+        Stream.concat(Stream.of(name.manifest()), recent().stream())
+                .distinct()
+                .limit(MAX_RECENT)
+                .map(ChunkId::hex)
+                .forEachOrdered(json.putArray("manifests")::add);
+        write(RECENT, Documents.bytes(json));
+        write(namePath(name.name()), name.encode());
+    }
+
+    boolean has(BlobRef blob) throws IOException {
+        return retrying(blob.path(), () -> site.has(blob.path(), blob.sizeBytes()));
+    }
+
+    BlobRef putBlob(byte[] content) throws IOException {
+        BlobRef blob = BlobRef.of(content);
+        if (!has(blob)) {
+            write(blob.path(), content);
+        }
+        return blob;
+    }
+
+    ChunkId putManifest(ImageManifest manifest) throws IOException {
+        byte[] content = manifest.encode();
+        ChunkId hash = Blake3.hash(content);
+        write(manifestPath(hash), content);
+        return hash;
+    }
+
+    private void write(String path, byte[] bytes) throws IOException {
+        sentBytes.addAndGet(retrying(path, () -> {
+            site.write(path, bytes);
+            return bytes.length;
+        }));
+    }
+
+    interface Attempt<T> {
+        T run() throws IOException;
+    }
+
+    <T> T retrying(String path, Attempt<T> attempt) throws IOException {
+        for (int failures = 0; ; failures++) {
+            try {
+                return attempt.run();
+            } catch (DistributionException e) {
+                throw e;
+            } catch (IOException e) {
+                if (failures + 1 == ATTEMPTS) {
+                    throw exhausted(path, e);
+                }
+                LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(firstPauseMs << failures));
+            }
+        }
+    }
+
+    private DistributionException exhausted(String path, IOException last) {
+        String why = Causes.text(last).replaceAll("\\p{Cntrl}", "?");
+        return new DistributionException(
+                last instanceof CorruptChunkException
+                        ? describe(path) + " is damaged (" + why + "): delete the file, also from caches, and push the image again"
+                        : "cannot transfer " + describe(path) + " (" + why + "): check the server, then run the command again to resume",
+                last);
+    }
+
+    private DistributionException missing(String path) {
+        return new DistributionException(describe(path) + " is missing or not readable: push the image again");
+    }
+
+    private String describe(String path) {
+        return site + "/" + path;
+    }
+
+    public long receivedBytes() {
+        return receivedBytes.get();
+    }
+
+    public long sentBytes() {
+        return sentBytes.get();
+    }
+
+    @Override
+    public String toString() {
+        return site.toString();
+    }
+}

@@ -1,0 +1,187 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.distribution.ClusterDownload;
+import java.util.concurrent.CountDownLatch;
+import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.chunk.distribution.Download;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.io.IOException;
+import dev.stardust.chunk.distribution.ImageAddress;
+import dev.stardust.chunk.distribution.ImageChunks;
+import dev.stardust.vm.catalog.ImageLoad;
+import dev.stardust.vm.catalog.Kind;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.chunk.distribution.Repository;
+import dev.stardust.vm.catalog.Roots;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.Set;
+import dev.stardust.chunk.distribution.Site;
+import java.util.concurrent.TimeUnit;
+/**
+ * Completes the downloads of images that VMs already use ({@link ImageLoad}), and serves their missing chunks to all
+ * hosts meanwhile. A download resumes after a restart, and on another host if this one is down.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class ImageLoader implements AutoCloseable {
+    private static final long POLL_MS = 500;
+    private static final long MAX_PAUSE_S = 30;
+
+    private final Member member;
+    private final ScheduledExecutorService poller = Daemons.one("image-loads");
+    /** Guarded by this. */
+    private final Map<ImageLoad, Load> running = new HashMap<>();
+
+    ImageLoader(Member member) {
+        this.member = member;
+        Daemons.every(poller, POLL_MS, "loading images", () -> reconcile(Map.of()));
+    }
+
+    /** Continues a download whose entry is in this node's view. Its chunks are available when this returns. */
+    public void adopt(ImageLoad entry, Download download) {
+        reconcile(Map.of(entry, download));
+    }
+
+    private synchronized void reconcile(Map<ImageLoad, Download> opened) {
+        Picture picture = member.catalog().now();
+        Set<ImageLoad> obsolete = new HashSet<>(running.keySet());
+        picture.all(Kind.IMAGE_LOADS).forEach((disk, entry) -> {
+            if (!poller.isShutdown() && entry.owner(picture.living()).equals(member.identity().hostId())) {
+                boolean isNew = !obsolete.remove(entry);
+                Load load = running.computeIfAbsent(entry, key -> new Load(disk, entry));
+                if (opened.containsKey(entry)) {
+                    load.offer(opened.get(entry));
+                }
+                if (isNew) {
+                    Daemons.named("image-load").newThread(load::run).start();
+                }
+            }
+        });
+        obsolete.forEach(entry -> running.remove(entry).stop());
+    }
+
+    private final class Load {
+        private final String disk;
+        private final ImageLoad entry;
+        private final ImageAddress address;
+        private final CountDownLatch stopped = new CountDownLatch(1);
+        private volatile ClusterDownload supply;
+
+        Load(String disk, ImageLoad entry) {
+            this.disk = disk;
+            this.entry = entry;
+            address = ImageAddress.parse(entry.address());
+        }
+
+        synchronized void offer(Download download) {
+            if (supply == null && !isStopped()) {
+                supply = new ClusterDownload(download, member.chunks());
+                supply.offer();
+            }
+        }
+
+        synchronized void stop() {
+            stopped.countDown();
+            if (supply != null) {
+                supply.close();
+            }
+        }
+
+        private boolean isStopped() {
+            return stopped.getCount() == 0;
+        }
+
+        void run() {
+            try {
+                // Also repeats after a success, in case a pull has written the same entry again.
+                for (int attempt = 0; !stopped.await(Math.min(attempt, MAX_PAUSE_S), TimeUnit.SECONDS); attempt++) {
+                    attempt(attempt == 0);
+                }
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+        }
+
+        private void attempt(boolean first) {
+            try {
+                if (!isNeeded()) {
+                    finish("was cancelled, because nothing uses the image");
+                    return;
+                }
+                if (supply == null) {
+                    Repository repository = new Repository(Site.open(address.location(), System.getenv(), member.settings().data()));
+                    offer(new Download(repository, repository.manifest(address.pinned()), member.store()));
+                }
+                if (!isStopped()) {
+                    ImageChunks chunks = chunks();
+                    supply.load(chunks.bootSet());
+                    supply.load(chunks.rest());
+                    finish("is complete");
+                }
+            } catch (IOException | RuntimeException e) {
+                if (first && !isStopped()) {
+                    event("is stalled and will be retried. VMs that read missing data wait: " + Causes.text(e));
+                }
+            }
+        }
+
+        private ImageChunks chunks() throws IOException {
+            ChunkId bootSet = member.catalog().now().find(Kind.FIRST_READS, disk).map(ChunkId::ofHex).orElse(null);
+            return ImageChunks.list(ChunkId.ofHex(disk), List.of(), bootSet, member.chunks().tier());
+        }
+
+        /** VMs, snapshots and volumes can outlive their image, and refer to its chunks through other manifests. */
+        private boolean isNeeded() throws IOException {
+            if (member.catalog().now().all(Kind.IMAGES).values().stream().anyMatch(image -> image.manifest().equals(disk))) {
+                return true;
+            }
+            Set<ChunkId> missing = new HashSet<>();
+            for (ChunkId id : chunks().all()) {
+                if (!member.store().has(id)) {
+                    missing.add(id);
+                }
+            }
+            int before = missing.size();
+            Roots others = new Roots();
+            member.registry().now().under("").stream()
+                    .filter(other -> !other.key().startsWith(Kind.IMAGE_LOADS.key("")))
+                    .forEach(others::add);
+            others.forEach(member.chunks().tier(), missing::remove);
+            return before == 0 || missing.size() < before;
+        }
+
+        private void finish(String outcome) {
+            boolean removed = member.catalog()
+                    .change("finishing the download of image " + address.name(), picture -> {
+                        boolean current = picture.find(Kind.IMAGE_LOADS, disk).equals(Optional.of(entry));
+                        return new Change<>(
+                                List.of(picture.unchanged(Kind.IMAGE_LOADS, disk)),
+                                current ? List.of(Kind.IMAGE_LOADS.delete(disk)) : List.of(),
+                                current);
+                    })
+                    .toCompletableFuture()
+                    .join();
+            if (removed) {
+                event(outcome);
+            }
+        }
+
+        private void event(String text) {
+            member.keepers().events().add("cluster", "", "the download of " + address.pinnedTo(null) + " " + text);
+        }
+    }
+
+    @Override
+    public synchronized void close() {
+        poller.shutdown();
+        running.values().forEach(Load::stop);
+        running.clear();
+    }
+}

@@ -1,0 +1,189 @@
+package dev.stardust.ops.routes;
+
+import java.util.ArrayList;
+import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.cluster.registry.Change;
+import java.time.temporal.ChronoUnit;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.distribution.ClusterDownload;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.ops.resource.Distribution;
+import dev.stardust.chunk.distribution.Download;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.catalog.HostEntry;
+import java.io.IOException;
+import dev.stardust.chunk.distribution.ImageAddress;
+import dev.stardust.chunk.distribution.ImageChunks;
+import dev.stardust.vm.catalog.ImageEntry;
+import dev.stardust.vm.catalog.ImageLoad;
+import dev.stardust.chunk.distribution.ImageManifest;
+import dev.stardust.vm.catalog.ImageOrigin;
+import dev.stardust.ops.resource.Images;
+import java.time.Instant;
+import dev.stardust.vm.catalog.Json;
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.vm.catalog.KernelEntry;
+import dev.stardust.vm.catalog.Kind;
+import java.util.List;
+import dev.stardust.ops.member.Member;
+import dev.stardust.chunk.distribution.NameFile;
+import java.util.Objects;
+import dev.stardust.cluster.registry.Op;
+import java.util.Optional;
+import java.nio.file.Path;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.vm.image.PublishedImage;
+import dev.stardust.chunk.distribution.Repository;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.vm.bundle.Signer;
+import java.nio.charset.StandardCharsets;
+import dev.stardust.ops.resource.Distribution.Pulled;
+
+/** One pull of a published image: checks its signer, loads its chunks and registers it. Blocks. */
+final class PublishedImagePull {
+    private static final int MAX_NAME_PREFIX = 31;
+
+    private final Settings settings;
+    private final Member member;
+    private final Distribution.PublishedPull request;
+    private final Repository repository;
+    private final ImageAddress address;
+    /** The image's origin. Only an image with the same origin is replaced. */
+    private final String source;
+
+    private final List<String> notes = new ArrayList<>();
+
+    PublishedImagePull(Settings settings, Member member, Distribution.PublishedPull request, Repository repository) {
+        this.settings = settings;
+        this.member = member;
+        this.request = request;
+        this.repository = repository;
+        address = ImageAddress.parse(request.address());
+        source = address.toString();
+    }
+
+    Pulled run(Progress progress) throws IOException {
+        Picture picture = current();
+        String name = request.name() == null ? defaultName(picture) : request.name();
+        Names.require("an image", name);
+        requireReplaceable(picture, name);
+        NameFile file = repository.resolve(address);
+        checkSigner(file);
+        ImageManifest manifest = repository.manifest(file.manifest());
+        PublishedImage image = PublishedImage.parse(manifest.config(), address.name()).adaptedTo(picture.kernels());
+        Optional<ImageEntry> same = picture.find(Kind.IMAGES, name)
+                .filter(there -> there.manifest().equals(image.disk()) && Objects.equals(there.boot(), image.boot()));
+        if (request.lazy() && same.isPresent()) {
+            return result(name, same.get(), 0, 0, 0);
+        }
+
+        Download download = new Download(repository, manifest, member.store());
+        ImageChunks chunks = download.list(image.diskId(), image.bootFileIds(), image.bootSetId());
+        List<ChunkId> all = chunks.all();
+        ImageLoad load = loadsLazily(picture, download, chunks)
+                ? new ImageLoad(address.pinnedTo(file.manifest()).toString(), member.identity().hostId())
+                : null;
+        int needed = load == null ? all.size() : chunks.metadata().size() + chunks.bootFiles().size();
+        ClusterDownload.load(download, member.chunks(), all.subList(0, needed), progress);
+        ImageOrigin origin = new ImageOrigin(source, Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), image.steps(), null);
+        ImageEntry entry = new ImageEntry(image.disk(), chunks.sizeBytes(), image.sha256(), image.boot(), origin);
+        member.catalog()
+                .change("registering image " + name, now -> registration(now, name, image, entry, load))
+                .toCompletableFuture()
+                .join();
+        if (image.kernel() != null) {
+            notes.add("its kernel was imported as " + image.boot().kernel());
+        }
+        if (load != null) {
+            current();
+            member.imageLoader().adopt(load, download);
+            notes.add("the disk is loading in the background");
+        }
+        return result(name, entry, all.size(), download.newChunks(), download.storedBytes());
+    }
+
+    /** Waits until this node's view has caught up with the leader. */
+    private Picture current() {
+        return member.catalog().current().toCompletableFuture().join();
+    }
+
+    private String defaultName(Picture picture) {
+        String name = address.name().replaceAll("[._]", "-");
+        if (!request.lazy() || isReplaceable(picture, name)) {
+            return name;
+        }
+        return name.substring(0, Math.min(name.length(), MAX_NAME_PREFIX)) + "-"
+                + Blake3.hash(source.getBytes(StandardCharsets.UTF_8)).hex().substring(0, 8);
+    }
+
+    private boolean isReplaceable(Picture picture, String name) {
+        return picture.find(Kind.IMAGES, name)
+                .map(there -> there.origin() != null && source.equals(there.origin().source()))
+                .orElse(true);
+    }
+
+    private void requireReplaceable(Picture picture, String name) {
+        if (!isReplaceable(picture, name)) {
+            ImageRoutes.requireFree(picture, name, null);
+        }
+    }
+
+    private void checkSigner(NameFile file) throws IOException {
+        Path trusted = settings.data().resolve(Signer.TRUSTED);
+        Optional<Signer> signer = Signer.ofImage(file, Signer.read(trusted));
+        if (signer.isPresent()) {
+            notes.add("signed by " + signer.get().name());
+            return;
+        }
+        String problem = file.signer() == null
+                ? "not signed"
+                : "signed by " + file.signer() + ", a key that host " + settings.name() + " does not trust";
+        if (settings.trustedOnly() || request.trustedOnly()) {
+            throw new ClusterException(ErrorCode.REFUSED, "cannot pull " + source + " with --trusted-only: it is " + problem
+                    + ". To trust a signer, add the signer's stardust-public-key line to " + trusted);
+        }
+        notes.add("warning: the image is " + problem);
+    }
+
+    /** Any host may have to continue the download, so it must need neither a local directory nor credentials. */
+    private boolean loadsLazily(Picture picture, Download download, ImageChunks chunks) throws IOException {
+        return request.lazy()
+                && request.archive() == null
+                && ImageAddress.isWeb(source)
+                && picture.allHaveLevel(HostEntry.STORAGE_LEVEL)
+                && download.rawBytes(download.missing(chunks.rest())) > settings.lazyFromBytes() / BundleRoutes.WEB_DIVISOR;
+    }
+
+    private Change<Void> registration(Picture picture, String name, PublishedImage image, ImageEntry entry, ImageLoad load) {
+        requireReplaceable(picture, name);
+        List<Compare> when = new ArrayList<>(List.of(picture.unchanged(Kind.IMAGES, name)));
+        List<Op> then = new ArrayList<>(List.of(Kind.IMAGES.put(name, entry)));
+        String kernel = image.boot() == null ? null : image.boot().kernel();
+        if (kernel != null) {
+            KernelEntry pulled = image.kernel();
+            // An existing entry is rewritten, so that a concurrent removal of the kernel sees a conflict.
+            when.add(picture.unchanged(Kind.KERNELS, kernel));
+            then.add(Kind.KERNELS.put(kernel, pulled == null
+                    ? picture.require(Kind.KERNELS, "kernel", kernel)
+                    : new KernelEntry(pulled.version(), pulled.image(), pulled.modules(), Names.printable(source))));
+        }
+        if (image.bootSet() != null && picture.find(Kind.FIRST_READS, image.disk()).isEmpty()) {
+            then.add(Kind.FIRST_READS.put(image.disk(), image.bootSet()));
+        }
+        if (load != null) {
+            then.add(Kind.IMAGE_LOADS.put(image.disk(), load));
+        } else if (picture.find(Kind.IMAGE_LOADS, image.disk()).isPresent()) {
+            then.add(Kind.IMAGE_LOADS.delete(image.disk()));
+        }
+        return new Change<>(when, then, null);
+    }
+
+    private Pulled result(String name, ImageEntry image, long chunks, long newChunks, long storedBytes) {
+        JsonNode boot = image.boot() == null ? null : Json.tree(image.boot());
+        return new Pulled(name,
+                new Images.Imported(image.manifest(), image.sizeBytes(), image.sha256(), chunks, newChunks, storedBytes, boot, notes),
+                repository.receivedBytes());
+    }
+}
