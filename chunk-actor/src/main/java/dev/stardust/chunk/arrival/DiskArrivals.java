@@ -7,13 +7,17 @@ import dev.stardust.chunk.store.ChunkLocation;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.volume.ArrivingMap;
+import dev.stardust.chunk.volume.ExtentMap;
+import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.Daemons;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -21,7 +25,10 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
@@ -30,7 +37,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Loads disks lazily: fetches the missing chunks of disks that this host's VMs are already reading, and records each
  * chunk's location in the disks' extent maps. Failed fetches are retried as long as the disk is in use. Thread safe;
- * only {@link #close} blocks.
+ * only {@link #link} and {@link #close} block.
  */
 public final class DiskArrivals implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DiskArrivals.class);
@@ -58,19 +65,33 @@ public final class DiskArrivals implements AutoCloseable {
 
     private final Map<ChunkId, Disk> disks = new HashMap<>();
 
-    /** A disk with missing chunks. Each of its readers has its own extent map. */
+    private final SharedMaps shared;
+    private volatile BooleanSupplier hasSpace = () -> true;
+
+    /** A disk with missing chunks. */
     private static final class Disk {
-        private final Manifest manifest;
+        private final ChunkId root;
+        private final int count;
+        private final IntFunction<ChunkId> ids;
         private final FetchOrder order;
+        private final BitSet fetching = new BitSet();
+
+        /** The extent map of each reader. Without a reader, only awaited extents are fetched. */
+        private final Set<Path> readers = new HashSet<>();
+
+        /** Those of the readers' maps that are not links to the shared one. */
         private final Map<Path, ArrivingMap> maps = new HashMap<>();
+
         private int awaitedUnderWay;
         private boolean aheadUnderWay;
 
         /** When a fetch failure was last logged; 0 if the last fetch succeeded. */
         private long troubleNs;
 
-        Disk(Manifest manifest, FetchOrder order) {
-            this.manifest = manifest;
+        Disk(ChunkId root, int count, IntFunction<ChunkId> ids, FetchOrder order) {
+            this.root = root;
+            this.count = count;
+            this.ids = ids;
             this.order = order;
         }
     }
@@ -85,6 +106,7 @@ public final class DiskArrivals implements AutoCloseable {
     public DiskArrivals(ChunkStore store, ChunkTier source, long quietMs) {
         this.store = store;
         this.source = source;
+        shared = new SharedMaps(store);
         quietNs = TimeUnit.MILLISECONDS.toNanos(quietMs);
         var unused = loop.scheduleWithFixedDelay(this::tick, TICK_MS, TICK_MS, TimeUnit.MILLISECONDS);
     }
@@ -99,9 +121,14 @@ public final class DiskArrivals implements AutoCloseable {
     public void add(Path extents, ChunkId root) {
         loop.execute(() -> {
             try {
+                Optional<ExtentMap> common = shared.refresh(root);
+                if (Files.isSymbolicLink(extents)) {
+                    common.ifPresent(map -> addShared(extents, map));
+                    return;
+                }
                 Optional<ArrivingMap> map = ArrivingMap.open(extents, root);
                 if (map.isPresent()) {
-                    add(extents, map.get(), root, ManifestStore.read(root, store));
+                    addPrivate(extents, map.get(), root, ManifestStore.read(root, store));
                 }
             } catch (IOException e) {
                 LOG.error("cannot start lazy loading of disk {}: {}", extents, e.getMessage());
@@ -109,13 +136,31 @@ public final class DiskArrivals implements AutoCloseable {
         });
     }
 
-    private void add(Path extents, ArrivingMap map, ChunkId root, Manifest manifest) {
-        BitSet lacking = new BitSet();
-        for (int i = 0; i < manifest.count(); i++) {
-            lacking.set(i, !recordLocation(manifest, i, Set.of(map)));
-        }
-        Disk disk = disks.computeIfAbsent(
-                root, id -> new Disk(manifest, new FetchOrder(lacking, quietNs, System.nanoTime())));
+    /** Links a disk to its shared map, and then acts like {@link #add}. Blocks. Internal: not part of the supported API. */
+    public void link(Path extents, Manifest manifest, ChunkId root) throws IOException {
+        shared.link(extents, manifest, root);
+        shared.find(root).ifPresentOrElse(map -> loop.execute(() -> addShared(extents, map)), () -> add(extents, root));
+    }
+
+    /** Internal: not part of the supported API. */
+    public SharedMaps maps() {
+        return shared;
+    }
+
+    /** Loads the unread rest of disks only while the condition holds. Internal: not part of the supported API. */
+    public void completeDisksWhile(BooleanSupplier condition) {
+        hasSpace = condition;
+    }
+
+    private void addShared(Path extents, ExtentMap map) {
+        startFetches(register(extents, disk(map), i -> !map.isHere(i)));
+    }
+
+    private void addPrivate(Path extents, ArrivingMap map, ChunkId root, Manifest manifest) {
+        Disk disk = register(
+                extents,
+                disk(root, manifest.count(), manifest::id),
+                i -> !recordLocation(manifest.id(i), i, Set.of(map)));
         ArrivingMap before = disk.maps.put(extents, map);
         if (before != null) {
             close(before);
@@ -123,21 +168,44 @@ public final class DiskArrivals implements AutoCloseable {
         startFetches(disk);
     }
 
-    /** Gives priority to extents that readers are waiting for. Unknown disks and extents are ignored. */
+    private static Disk register(Path reader, Disk disk, IntPredicate missing) {
+        disk.readers.add(reader);
+        requeue(disk, IntStream.range(0, disk.count).filter(missing));
+        return disk;
+    }
+
+    private static void requeue(Disk disk, IntStream extents) {
+        extents.filter(i -> i >= 0 && i < disk.count && !disk.fetching.get(i)).forEach(disk.order::requeue);
+    }
+
+    private Disk disk(ExtentMap map) {
+        return disk(map.manifest(), map.count(), map::id);
+    }
+
+    private Disk disk(ChunkId root, int count, IntFunction<ChunkId> ids) {
+        return disks.computeIfAbsent(
+                root, id -> new Disk(root, count, ids, new FetchOrder(new BitSet(), quietNs, System.nanoTime())));
+    }
+
+    /** Fetches extents that readers are waiting for, also evicted ones. Unknown disks and extents are ignored. */
     public void want(ChunkId root, int[] extents) {
-        order(root, order -> order.await(extents, System.nanoTime()));
+        loop.execute(() -> {
+            Disk disk = shared.find(root).map(this::disk).orElse(disks.get(root));
+            if (disk != null) {
+                requeue(disk, IntStream.of(extents));
+                disk.order.await(extents, System.nanoTime());
+                startFetches(disk);
+            }
+        });
     }
 
     /** Sets the extents to prefetch, in the order in which a boot reads them. Unknown disks and extents are ignored. */
     public void expect(ChunkId root, int[] extents) {
-        order(root, order -> order.expect(extents));
-    }
 
-    private void order(ChunkId root, Consumer<FetchOrder> change) {
         loop.execute(() -> {
             Disk disk = disks.get(root);
             if (disk != null) {
-                change.accept(disk.order);
+                disk.order.expect(extents);
                 startFetches(disk);
             }
         });
@@ -145,7 +213,7 @@ public final class DiskArrivals implements AutoCloseable {
 
     /** Stops updating the extent maps in this directory, and stops loading disks that have no other reader. */
     public void release(Path folder) {
-        loop.execute(() -> disks.values().removeIf(disk -> {
+        loop.execute(() -> disks.values().forEach(disk -> {
             disk.maps.entrySet().removeIf(map -> {
                 boolean over = map.getKey().startsWith(folder);
                 if (over) {
@@ -153,7 +221,7 @@ public final class DiskArrivals implements AutoCloseable {
                 }
                 return over;
             });
-            return disk.maps.isEmpty();
+            disk.readers.removeIf(reader -> reader.startsWith(folder));
         }));
     }
 
@@ -161,7 +229,11 @@ public final class DiskArrivals implements AutoCloseable {
     private void tick() {
         disks.values().forEach(this::startFetches);
         disks.values().removeIf(disk -> {
-            boolean whole = disk.order.isEmpty() && disk.awaitedUnderWay == 0 && !disk.aheadUnderWay;
+            boolean whole = (disk.order.isEmpty()
+                            || (disk.readers.isEmpty() && disk.troubleNs == 0)
+                            || (disk.maps.isEmpty() && shared.find(disk.root).isEmpty()))
+                    && disk.awaitedUnderWay == 0
+                    && !disk.aheadUnderWay;
             if (whole) {
                 disk.maps.values().forEach(DiskArrivals::close);
             }
@@ -169,11 +241,9 @@ public final class DiskArrivals implements AutoCloseable {
         });
     }
 
-    /** Starts the next fetches, unless the request limit is reached or the disk has no readers. */
+    /** Starts the next fetches, unless the request limit is reached . */
     private void startFetches(Disk disk) {
-        if (disk.maps.isEmpty()) {
-            return;
-        }
+
         while (disk.awaitedUnderWay < MAX_CONCURRENT_FETCHES) {
             int[] batch = disk.order.takeAwaited(BATCH);
             if (batch.length == 0) {
@@ -185,7 +255,12 @@ public final class DiskArrivals implements AutoCloseable {
                 startFetches(disk); // If the fetch failed, readers that still wait request the extents again.
             });
         }
-        int[] batch = disk.aheadUnderWay ? new int[0] : disk.order.takePrefetch(BATCH, System.nanoTime());
+        if (!hasSpace.getAsBoolean()) {
+            disk.order.postponeRest(System.nanoTime());
+        }
+        int[] batch = disk.aheadUnderWay || disk.readers.isEmpty()
+                ? new int[0]
+                : disk.order.takePrefetch(BATCH, System.nanoTime());
         if (batch.length > 0) {
             disk.aheadUnderWay = true;
             fetch(disk, batch, came -> {
@@ -199,15 +274,18 @@ public final class DiskArrivals implements AutoCloseable {
 
     /** @param then receives whether the whole batch was fetched */
     private void fetch(Disk disk, int[] batch, Consumer<Boolean> then) {
-        Set<ChunkId> ids = IntStream.of(batch).mapToObj(disk.manifest::id).collect(Collectors.toSet());
+        Set<ChunkId> ids = IntStream.of(batch).mapToObj(disk.ids).collect(Collectors.toSet());
+        IntStream.of(batch).forEach(disk.fetching::set);
         CompletionStage<Void> unused = source.bring(ids)
                 .handleAsync(
                         (done, failure) -> {
                             for (int extent : batch) {
-                                if (!recordLocation(disk.manifest, extent, disk.maps.values())) {
+                                disk.fetching.clear(extent);
+                                if (!recordLocation(disk.ids.apply(extent), extent, disk.maps.values())) {
                                     disk.order.requeue(extent);
                                 }
                             }
+                            refreshShared(disk.root, batch);
                             logFetchResult(disk, failure);
                             then.accept(failure == null);
                             return null;
@@ -215,12 +293,20 @@ public final class DiskArrivals implements AutoCloseable {
                         loop);
     }
 
+    private void refreshShared(ChunkId root, int[] extents) {
+        try {
+            shared.refresh(root, extents);
+        } catch (IOException e) {
+            LOG.warn("cannot record the locations of fetched chunks of disk {}: {}", root, e.getMessage());
+        }
+    }
+
     /** Records the location of an extent's chunk in the maps. Returns whether the chunk is on this host. */
-    private boolean recordLocation(Manifest manifest, int extent, Collection<ArrivingMap> maps) {
+    private boolean recordLocation(ChunkId id, int extent, Collection<ArrivingMap> maps) {
         boolean[] here = {false};
         try {
             store.locating(() -> {
-                Optional<ChunkLocation> at = store.locateToKeep(manifest.id(extent));
+                Optional<ChunkLocation> at = store.locateToKeep(id);
                 for (ArrivingMap map : at.isPresent() ? maps : List.<ArrivingMap>of()) {
                     map.put(extent, at.get());
                 }
@@ -236,12 +322,12 @@ public final class DiskArrivals implements AutoCloseable {
     private static void logFetchResult(Disk disk, Throwable failure) {
         if (failure == null && disk.troubleNs != 0) {
             disk.troubleNs = 0;
-            LOG.info("lazy loading of disk {} has resumed", disk.maps.keySet());
+            LOG.info("lazy loading of disk {} has resumed", disk.readers);
         } else if (failure != null && (disk.troubleNs == 0 || System.nanoTime() - disk.troubleNs > LOG_INTERVAL_NS)) {
             disk.troubleNs = System.nanoTime();
             LOG.warn(
                     "cannot fetch the missing chunks of disk {}, retrying: {}",
-                    disk.maps.keySet(),
+                    disk.readers.isEmpty() ? disk.root : disk.readers,
                     Causes.text(failure));
         }
     }

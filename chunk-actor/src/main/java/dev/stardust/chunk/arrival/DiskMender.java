@@ -6,12 +6,15 @@ import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.store.MendNote;
+import dev.stardust.chunk.store.SegmentDirectory;
+import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.Daemons;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -25,6 +28,8 @@ public final class DiskMender implements AutoCloseable {
 
     private final ChunkStore store;
     private final ChunkTier source;
+    private final SharedMaps maps;
+    private final BooleanSupplier hasRemote;
     private final ScheduledExecutorService thread = Daemons.one("disk-mender");
 
     // Accessed only by the repair thread.
@@ -41,6 +46,18 @@ public final class DiskMender implements AutoCloseable {
      * @param source fetches chunks into that store
      */
     public DiskMender(ChunkStore store, ChunkTier source) throws IOException {
+        this(store, source, new SharedMaps(store), () -> false);
+    }
+
+    /**
+     * Internal: not part of the supported API.
+     *
+     * @param hasRemote whether there is a remote tier, for which readers wait instead of getting an I/O error
+     */
+    public DiskMender(ChunkStore store, ChunkTier source, SharedMaps maps, BooleanSupplier hasRemote)
+            throws IOException {
+        this.maps = maps;
+        this.hasRemote = hasRemote;
         this.store = store;
         this.source = source;
         MendNote.clear(store.folder());
@@ -51,7 +68,7 @@ public final class DiskMender implements AutoCloseable {
         thread.execute(() -> {
             try {
                 // Workers are not trusted: they cannot request chunks of a disk that is not on this host.
-                if (store.has(root)) {
+                if (store.has(root) || maps.find(root).isPresent()) {
                     Manifest manifest = manifest(root);
                     IntStream.of(extents)
                             .filter(i -> i >= 0 && i < manifest.count())
@@ -87,13 +104,20 @@ public final class DiskMender implements AutoCloseable {
 
     private void publishResult(ChunkId id, Throwable failure) {
         underWay.remove(id);
-        if (failure != null) {
+        if (failure != null && !hasRemote.getAsBoolean()) {
             LOG.error(
                     "cannot repair a damaged chunk, so a guest gets a disk I/O error; start the hosts that are"
                             + " down, or import the VM's image again: {}",
                     Causes.text(failure));
         }
         try {
+            if (failure == null || hasRemote.getAsBoolean()) {
+                maps.redirect(Set.of(id));
+            }
+            // The sandbox of a worker that is older than a tier's directory does not allow that directory.
+            if (store.mover().directoryOf(id).orElse(SegmentDirectory.MAIN) != SegmentDirectory.MAIN) {
+                store.mover().move(Set.of(id), SegmentDirectory.MAIN, maps::redirect);
+            }
             MendNote.of(store.locateToKeep(id)).write(store.folder(), id);
         } catch (IOException e) {
             LOG.warn("cannot report the result of repairing chunk {} to the workers: {}", id, e.getMessage());

@@ -37,8 +37,13 @@ final class FetchOrder {
 
     /** Marks extents that readers are waiting for. Skips those that are present, being fetched or out of range. */
     void await(int[] extents, long nowNs) {
-        restFromNs = nowNs + quietNs;
+        postponeRest(nowNs);
         IntStream.of(extents).filter(this::isLacking).forEach(awaited::set);
+    }
+
+    /** Starts a new quiet period. */
+    void postponeRest(long nowNs) {
+        restFromNs = nowNs + quietNs;
     }
 
     /** Sets the prefetch list: the extents that a boot reads first, in that order. */

@@ -20,8 +20,10 @@ import org.slf4j.LoggerFactory;
 /**
  * A host's shared memory cache for disks. Once two VMs use the same disk image, each extent that they request is
  * decompressed once and held in memory once. The cache is best effort: on a miss, a VM reads the chunk itself.
+ *
+ * <p>Nodes use {@link MemoryTier} instead. This class remains for programs that use it with a {@link SharedView}.
  */
-public final class SharedDisks implements AutoCloseable {
+public final class SharedDisks implements DiskCache, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SharedDisks.class);
     private static final int MIN_USERS = 2;
     private static final long END_TIMEOUT_S = 30;
@@ -70,6 +72,7 @@ public final class SharedDisks implements AutoCloseable {
     }
 
     /** Registers a user of a disk, until it is {@linkplain #release released}. */
+    @Override
     public synchronized void use(String user, ChunkId root, Manifest manifest) {
         if (closed || limitBytes == 0) {
             return;
@@ -91,6 +94,7 @@ public final class SharedDisks implements AutoCloseable {
     }
 
     /** Removes a user from all disks, and drops the disks that have no user left. */
+    @Override
     public synchronized void release(String user) {
         for (Iterator<Entry> all = disks.values().iterator(); all.hasNext(); ) {
             Entry entry = all.next();

@@ -56,6 +56,12 @@ public final class ArrivingMap implements AutoCloseable {
         file.write(ExtentMap.hereAt(extent), place.address(), 1);
     }
 
+    /** Records that an extent's chunk has left this host. */
+    void clear(int extent) throws IOException {
+        place.buffer().put(0, (byte) 0);
+        file.write(ExtentMap.hereAt(extent), place.address(), 1);
+    }
+
     @Override
     public void close() throws IOException {
         file.close();

@@ -46,7 +46,7 @@ public final class ExtentMap implements Extents {
     /** The format version of a map whose chunks are all on this host. */
     private static final int WHOLE = 1;
 
-    /** The format version of a lazily loaded map: some chunks were missing when it was written. */
+    /** The format version of a map that the node updates when chunks are fetched or moved. */
     private static final int ARRIVING = 2;
 
     static final int HEADER_BYTES = 96;
@@ -66,7 +66,10 @@ public final class ExtentMap implements Extents {
     /** The file, if the bytes are a copy and not a mapping; otherwise null. */
     private final Path copied;
 
-    private ExtentMap(ByteBuffer bytes, Path copied) {
+    private final boolean linked;
+
+    private ExtentMap(ByteBuffer bytes, Path copied, boolean linked) {
+        this.linked = linked;
         this.copied = copied;
         this.bytes = bytes;
         count = count(bytes);
@@ -81,7 +84,7 @@ public final class ExtentMap implements Extents {
      * @throws ChunkMissingException if a chunk is missing
      */
     public static void write(Path file, Manifest manifest, ChunkId root, ChunkStore store) throws IOException {
-        write(file, manifest, root, store, false);
+        write(file, manifest, root, store, false, false);
     }
 
     /**
@@ -89,10 +92,11 @@ public final class ExtentMap implements Extents {
      * fetched.
      */
     public static void writeArriving(Path file, Manifest manifest, ChunkId root, ChunkStore store) throws IOException {
-        write(file, manifest, root, store, true);
+        write(file, manifest, root, store, true, false);
     }
 
-    private static void write(Path file, Manifest manifest, ChunkId root, ChunkStore store, boolean arriving)
+    /** @param updatable whether locations may change later even if all chunks are present */
+    static void write(Path file, Manifest manifest, ChunkId root, ChunkStore store, boolean arriving, boolean updatable)
             throws IOException {
         int n = manifest.count();
         NativeBuffer memory = new NativeBuffer(Math.toIntExact(HEADER_BYTES + (long) n * ENTRY_BYTES));
@@ -108,7 +112,7 @@ public final class ExtentMap implements Extents {
             for (int i = 0; i < n; i++) {
                 whole &= putEntry(b, i, manifest, store, arriving);
             }
-            b.putInt(8, whole ? WHOLE : ARRIVING);
+            b.putInt(8, whole && !updatable ? WHOLE : ARRIVING);
             b.putInt(CRC_AT, crc(b));
             AtomicFile.write(file, b);
         });
@@ -162,7 +166,7 @@ public final class ExtentMap implements Extents {
                 throw new CorruptChunkException(file + " is damaged: wrong checksum");
             }
             UnsupportedVersionException.check(file, b.getInt(8), ARRIVING);
-            ExtentMap map = new ExtentMap(b, copies ? file : null);
+            ExtentMap map = new ExtentMap(b, copies ? file : null, Files.isSymbolicLink(file));
             map.check(file);
             return map;
         }
@@ -189,6 +193,11 @@ public final class ExtentMap implements Extents {
     @Override
     public long sizeBytes() {
         return sizeBytes;
+    }
+
+    /** Whether the map was opened through a link to a shared map. Internal: not part of the supported API. */
+    public boolean isLinked() {
+        return linked;
     }
 
     /** The store whose segments it points into. */
@@ -262,7 +271,14 @@ public final class ExtentMap implements Extents {
         return bytes.getInt(entry(i) + PLACE_AT + 4);
     }
 
-    ChunkId id(int i) {
+    /** Returns the segment and the record offset in one value, for detecting a change. */
+    long location(int i) {
+        VarHandle.acquireFence();
+        return bytes.getLong(placeAt(i));
+    }
+
+    /** Returns the chunk of an extent. Internal: not part of the supported API. */
+    public ChunkId id(int i) {
         return ChunkId.get(bytes, entry(i) + ID_AT);
     }
 

@@ -28,6 +28,11 @@ abstract class ExtentVolume extends ReadOnlyVolume {
      */
     void require(int first, long offset, long end) throws ChunksAwaitedException {}
 
+    /** Copies a part of extent {@code i}. Called with this volume's lock held. */
+    void copy(int i, int from, long address, int length) throws IOException {
+        NativeBuffer.copy(address(i) + from, address, length);
+    }
+
     Extents extents() {
         return extents;
     }
@@ -62,7 +67,7 @@ abstract class ExtentVolume extends ReadOnlyVolume {
             }
             if (at < end) {
                 long n = Math.min(end, extents.offset(i) + extents.length(i)) - at;
-                NativeBuffer.copy(address(i) + (at - extents.offset(i)), address + (at - offset), n);
+                copy(i, (int) (at - extents.offset(i)), address + (at - offset), (int) n);
                 at += n;
             }
         }

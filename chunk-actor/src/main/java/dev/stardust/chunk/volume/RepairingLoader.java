@@ -41,9 +41,19 @@ final class RepairingLoader implements ChunkCache.Loader {
 
     @Override
     public void load(int i, long address) throws IOException {
+        long location = extents.location(i);
         try {
             segments.read(extents.segment(i), extents.recordOffset(i), extents.id(i), extents.length(i), address);
+            asked.remove(i);
         } catch (IOException damage) {
+            if (extents.location(i) != location) {
+                load(i, address); // The chunk moved during the read.
+                return;
+            }
+            if (!extents.isHere(i)) {
+                throw new ChunksAwaitedException(
+                        extents.offset(i)); // It was evicted, and the next attempt requests it.
+            }
             Optional<MendNote> note = segments.mended(extents.id(i));
             if (note.isPresent() && note.get().isFound() && isReadAt(note.get(), i, address)) {
                 asked.remove(i);

@@ -21,6 +21,7 @@ import dev.stardust.ops.resource.PlainBytes;
 import dev.stardust.ops.resource.Resizes;
 import dev.stardust.ops.resource.SecureBoot;
 import dev.stardust.ops.resource.Snapshots;
+import dev.stardust.ops.resource.Tiers;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Uploads;
 import dev.stardust.ops.resource.Usage;
@@ -51,6 +52,7 @@ final class OpenApi {
             Deployments.class,
             Distribution.class,
             GuestGc.class,
+            Tiers.class,
             Guests.class,
             Images.class,
             Memories.class,

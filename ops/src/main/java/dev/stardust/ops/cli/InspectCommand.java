@@ -2,9 +2,13 @@ package dev.stardust.ops.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.ops.resource.Tiers;
 import dev.stardust.ops.resource.Vms;
 import java.io.PrintWriter;
 import java.util.Locale;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
@@ -22,6 +26,8 @@ final class InspectCommand extends ResultCommand<JsonNode> {
 
     @Override
     JsonNode fetch(ApiClient client) {
+        CompletableFuture<JsonNode> storage =
+                CompletableFuture.supplyAsync(() -> client.tree(Tiers.OF_VM, null, "", vm));
         ObjectNode answer = (ObjectNode) client.tree(Vms.GET, null, "", vm);
         if (answer.path("state").asText().equals("running")) {
             try {
@@ -31,19 +37,36 @@ final class InspectCommand extends ResultCommand<JsonNode> {
                 answer.put("devicesError", e.getMessage());
             }
         }
+        try {
+            answer.set("storage", storage.join());
+        } catch (CompletionException e) {
+            // The VM's host is down or runs an older version.
+            answer.put("storageError", Causes.text(e));
+        }
         return answer;
     }
 
     @Override
     void show(PrintWriter out, JsonNode answer) {
         for (var field : answer.properties()) {
-            if (field.getKey().equals("devices")) {
+            if (field.getKey().equals("devices") || field.getKey().equals("storage")) {
                 continue;
             }
             out.printf(
                     "%-14s %s%n",
                     field.getKey(),
                     field.getKey().equals("cpu") ? cpu(field.getValue().asText()) : text(field.getValue()));
+        }
+        if (answer.has("storage")) {
+            out.printf(
+                    "%-14s %s%n",
+                    "storage",
+                    answer.path("storage").properties().stream()
+                            .map(size -> size.getKey()
+                                            .replace("chunkBytes", "chunks")
+                                            .replace("Bytes", "") + "="
+                                    + Units.bytes(size.getValue().asLong()))
+                            .collect(Collectors.joining("  ")));
         }
         if (!answer.path("devices").isEmpty()) {
             devices(answer.path("devices")).print(out);

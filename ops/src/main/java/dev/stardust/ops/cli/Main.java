@@ -233,6 +233,7 @@ public final class Main {
         all.put("explain", MaintenanceCommands.Explain.class);
         all.put("events", EventsCommand.class);
         all.put("job", JobCommand.class);
+        all.put("tier", TierCommand.class);
         all.put("df", DfCommand.class);
         all.put("prune", MaintenanceCommands.Prune.class);
         all.put("help", HelpCommand.class);

@@ -139,6 +139,43 @@ final class NodeSettingOptions {
     private Integer zstdLevel;
 
     @Option(
+            names = "--l2-dir",
+            paramLabel = "DIR",
+            description = "Store new and hot chunks (L2) in this directory (default: the data directory).")
+    private Path l2Dir;
+
+    @Option(
+            names = "--l2-size",
+            paramLabel = "SIZE",
+            description = "Set the size of L2, such as 200GiB (default: the size of its file system).")
+    private String l2Size;
+
+    @Option(
+            names = "--l3-dir",
+            paramLabel = "DIR",
+            description = "Move cold chunks (L3) to this directory on a slower device (default: none).")
+    private Path l3Dir;
+
+    @Option(
+            names = "--l3-size",
+            paramLabel = "SIZE",
+            description = "Set the size of L3, such as 4TiB (default: the size of its file system).")
+    private String l3Size;
+
+    @Option(
+            names = "--tier-watermarks",
+            paramLabel = "HIGH,LOW",
+            description = "Move chunks down from a tier that is over HIGH percent full, until it is at LOW percent"
+                    + " (default: 90,75).")
+    private String tierWatermarks;
+
+    @Option(
+            names = "--tier-cold-after",
+            paramLabel = "TIME",
+            description = "Move a chunk one tier down when it was not read for this long (default: 7d).")
+    private String tierColdAfter;
+
+    @Option(
             names = "--mtu",
             paramLabel = "BYTES",
             description = "Set the MTU of the network between nodes, in bytes (default: 1500, or the MTU of this"
@@ -170,6 +207,12 @@ final class NodeSettingOptions {
         put(options, "serve-images", serveImages == null ? null : serveImages.toAbsolutePath());
         put(options, "serve-images-address", serveImagesAddress);
         put(options, "zstd-level", zstdLevel);
+        put(options, "l2-dir", l2Dir == null ? null : l2Dir.toAbsolutePath());
+        put(options, "l2-size", l2Size);
+        put(options, "l3-dir", l3Dir == null ? null : l3Dir.toAbsolutePath());
+        put(options, "l3-size", l3Size);
+        put(options, "tier-watermarks", tierWatermarks);
+        put(options, "tier-cold-after", tierColdAfter);
         put(options, "mtu", mtu);
         put(options, "fast-boot", fastBoot);
         put(options, "lazy-from-mib", lazyFromMib);

@@ -156,6 +156,7 @@ public final class Member implements AutoCloseable {
         components.add(keepers).startAfterActors(this);
         imageLoader = components.add(new ImageLoader(this));
         ImageServer.start(settings).ifPresent(components::add);
+        storage.tiers().start();
         guardian.awaitInventory();
     }
 
@@ -277,6 +278,8 @@ public final class Member implements AutoCloseable {
     /** Internal: not part of the supported API. */
     public ImageLoader imageLoader() {
         return imageLoader;
+    public HostTiers tiers() {
+        return storage.tiers();
     }
 
     public Keepers keepers() {

@@ -64,6 +64,7 @@ final class NodeGuardian {
             context.spawn(EventDesk.create(member.keepers().events()), EventDesk.NAME);
             context.spawn(member.keepers().collection().behavior(), HostCollection.NAME);
             context.spawn(vms.localDisks().usage(), HostUsage.NAME);
+            context.spawn(TierQueries.create(member), TierQueries.NAME);
             machineEvents.to(host, migrations);
             vms.inventory().whenComplete((steps, failure) -> {
                 if (failure == null) {

@@ -77,6 +77,8 @@ final class NodeWireTypes {
                 .register("scheduler.decided", 1, Scheduler.Decided.class)
                 .register("scheduler.follow", 1, Scheduler.Follow.class)
                 .register("scheduler.progress", 1, Scheduler.Progress.class)
+                .register("tiers.query", 1, TierQueries.Query.class)
+                .register("tiers.response", 1, TierQueries.Response.class)
                 .register("events.read", 1, EventDesk.Read.class)
                 .register("events.page", 1, EventDesk.Page.class)
                 .register("usage.measure", 1, HostUsage.Measure.class)

@@ -70,7 +70,8 @@ public record Settings(
         int copyMibs,
         boolean insecure,
         Map<String, String> storage) {
-    private static final Set<String> STORAGE_FLAGS = Set.of("--serve-images", "--serve-images-address", "--l2-dir");
+    private static final Set<String> STORAGE_FLAGS =
+            Set.of("--serve-images", "--serve-images-address", "--l2-dir", "--l2-size", "--l3-dir", "--l3-size", "--tier-watermarks", "--tier-cold-after");
 
     private static final Set<String> FLAGS = Set.of(
             "--data",
@@ -99,6 +100,7 @@ public record Settings(
     private static final MigrationLimits MIGRATION = MigrationLimits.defaults();
 
     public Settings {
+        TierSettings.of(storage);
         if (!name.matches("[a-z0-9-]{1,40}")) {
             throw usage("--name must be 1 to 40 characters from a-z, 0-9 and -, not '" + name + "'");
         }

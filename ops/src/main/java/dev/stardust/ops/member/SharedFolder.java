@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.chunk.memory.MemoryTier;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.FileTree;
@@ -56,6 +57,7 @@ public final class SharedFolder implements AutoCloseable {
     }
 
     private static void empty(Path folder) throws IOException {
+        MemoryTier.discard(folder);
         try (DirectoryStream<Path> left = Files.newDirectoryStream(folder)) {
             for (Path file : left) {
                 if (!file.endsWith(OWNER)) {

@@ -3,11 +3,11 @@ package dev.stardust.ops.member;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.arrival.DiskMender;
 import dev.stardust.chunk.format.DiskFile;
-import dev.stardust.chunk.memory.SharedDisks;
+import dev.stardust.chunk.memory.MemoryTier;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.ChunkPeers;
-import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.ring.RingView;
 import dev.stardust.cluster.stream.AeronDriver;
 import dev.stardust.cluster.stream.DatagramSize;
@@ -17,6 +17,8 @@ import dev.stardust.hypervisor.libc.Sockets;
 import dev.stardust.vm.actor.FirstReads;
 import dev.stardust.vm.actor.VmDisks;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.start.BootSets;
+import dev.stardust.vm.start.HostDisks;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Path;
@@ -41,6 +43,7 @@ final class StorageRuntime {
     private final FirstReads firstReads;
     private final WorkerEventRouter machineEvents;
     private final VmDisks disks;
+    private final HostTiers tiers;
 
     StorageRuntime(Member member, ChunkPeers peers, Components components) throws IOException {
         Settings settings = member.settings();
@@ -51,24 +54,32 @@ final class StorageRuntime {
                 .add(StreamTransport.connect(aeron.folder(), member.streamEndpoint()))
                 .reserving()
                 .sealing(member.tlsStage().dialsTls());
-        store = components.add(ChunkStore.open(DataLayout.segments(data)).compressing(settings.zstdLevel()));
+        TierSettings tierSettings = TierSettings.of(settings.storage());
+        store = components.add(tierSettings.openStore(DataLayout.segments(data)).compressing(settings.zstdLevel()));
         DiskFile.removeLeftovers(Member.temporary(settings));
         member.catalog().holdBy(store);
         RingView ring = new RingView();
         components.add(ring.follow(member.registry()));
         chunks = components.add(new ChunkNode(member.identity().hostId(), store, transport, ring, peers));
         chunks.sparing(() -> member.catalog().now().full());
-        SharedDisks shared = sharedDisks(settings, store, components);
-        RingTier ringTier = chunks.tier();
+        MemoryTier memory = memoryTier(settings, store, components);
+        ChunkTier ringTier = chunks.tier();
         DiskArrivals arrivals = components.add(new DiskArrivals(store, ringTier, QUIET_MS));
         firstReads = new FirstReads(member.registry(), chunks::tier, arrivals, RECORD_READS_MS, member.blocking());
-        machineEvents =
-                new WorkerEventRouter(shared, arrivals, components.add(new DiskMender(store, ringTier)), firstReads);
-        disks = new VmDisks(data, store, ringTier, shared, arrivals, firstReads);
+        tiers = components.add(
+                new HostTiers(member, chunks, arrivals, memory, firstReads.lists(), tierSettings.limits()));
+        machineEvents = new WorkerEventRouter(
+                tiers,
+                arrivals,
+                components.add(new DiskMender(
+                        store, ringTier, arrivals.maps(), () -> chunks.remote().isPresent())),
+                firstReads);
+        BootSets bootSets = new BootSets(firstReads.lists(), ringTier, memory, arrivals.maps());
+        disks = new VmDisks(new HostDisks(data, store, ringTier, bootSets, arrivals, firstReads.lists()));
     }
 
     /** Returns the in-memory disk cache, which is disabled on a host without usable shared memory. */
-    private static SharedDisks sharedDisks(Settings settings, ChunkStore store, Components components) {
+    private static MemoryTier memoryTier(Settings settings, ChunkStore store, Components components) {
         long limitBytes = (long) settings.sharedMemoryMib() << 20;
         try {
             if (!HostSystem.IS_LINUX) {
@@ -77,10 +88,10 @@ final class StorageRuntime {
             Path folder = components
                     .add(SharedFolder.create(settings.data(), SHARED_MEMORY))
                     .path();
-            return components.add(new SharedDisks(folder, store, limitBytes));
+            return components.add(new MemoryTier(folder, store, limitBytes));
         } catch (IOException e) {
             LOG.info("the in-memory cache of disks that VMs share is disabled: {}", e.toString());
-            return components.add(new SharedDisks(settings.data(), store, 0));
+            return components.add(new MemoryTier(settings.data(), store, 0));
         }
     }
 
@@ -102,6 +113,10 @@ final class StorageRuntime {
 
     WorkerEventRouter machineEvents() {
         return machineEvents;
+    }
+
+    HostTiers tiers() {
+        return tiers;
     }
 
     VmDisks disks() {

@@ -3,7 +3,6 @@ package dev.stardust.ops.member;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.arrival.DiskMender;
-import dev.stardust.chunk.memory.SharedDisks;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.worker.MigrationOps;
 import dev.stardust.vm.actor.FirstReads;
@@ -24,7 +23,7 @@ import org.apache.pekko.actor.typed.ActorRef;
 final class WorkerEventRouter implements WorkersListener {
     private volatile ActorRef<HostActor.Command> host;
     private volatile ActorRef<Migrations.Command> migrations;
-    private final SharedDisks shared;
+    private final HostTiers tiers;
     private final DiskArrivals arrivals;
     private final DiskMender mender;
     private final FirstReads firstReads;
@@ -32,9 +31,9 @@ final class WorkerEventRouter implements WorkersListener {
     private volatile Consumer<String> memorySaved = vm -> {};
 
     /** The arguments are notified of disk reads that find data missing or corrupt. */
-    WorkerEventRouter(SharedDisks shared, DiskArrivals arrivals, DiskMender mender, FirstReads firstReads) {
+    WorkerEventRouter(HostTiers tiers, DiskArrivals arrivals, DiskMender mender, FirstReads firstReads) {
         this.mender = mender;
-        this.shared = shared;
+        this.tiers = tiers;
         this.arrivals = arrivals;
         this.firstReads = firstReads;
     }
@@ -81,7 +80,7 @@ final class WorkerEventRouter implements WorkersListener {
     public void workerEvent(String workerId, String name, JsonNode body) {
         ActorRef<Migrations.Command> to = migrations;
         if (name.equals(MissedExtents.SHARED)) {
-            MissedExtents.pass(body, shared::want);
+            tiers.onReads(body);
             MissedExtents.pass(body, firstReads::read);
         } else if (name.equals(MissedExtents.AWAITED)) {
             MissedExtents.pass(body, arrivals::want);

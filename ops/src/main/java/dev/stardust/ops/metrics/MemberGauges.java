@@ -4,6 +4,7 @@ import dev.stardust.chunk.store.StoreStats;
 import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.SingleCount;
+import dev.stardust.ops.resource.Tiers;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
@@ -118,6 +119,25 @@ final class MemberGauges {
         out.add("store_raw_bytes", "The size of the chunks before compression.", stats.rawBytes());
         out.add("store_stored_bytes", "The size of the chunks on disk.", stats.storedBytes());
         replication(member, stats.chunks(), out);
+    }
+
+    static void tiers(Member member, Samples out) {
+        for (Tiers.Tier tier : member.tiers().status()) {
+            String[] labels = {"tier", tier.tier()};
+            out.add("tier_used_bytes", "The bytes in a storage tier.", tier.usedBytes(), labels);
+            out.add(
+                    "tier_capacity_bytes",
+                    "The size of a storage tier; 0 if it has none.",
+                    tier.capacityBytes(),
+                    labels);
+            out.add("tier_queued_bytes", "The bytes that wait for their upload to a tier.", tier.queuedBytes(), labels);
+            out.add("tier_hit_ratio", "A tier's share of this host's chunk reads.", tier.hitRate(), labels);
+            out.flag(
+                    "tier_healthy",
+                    "1 if a storage tier reports no problem.",
+                    tier.problem().isEmpty(),
+                    labels);
+        }
     }
 
     private static void replication(Member member, long chunks, Samples out) {

@@ -52,6 +52,10 @@ final class Meters {
         timer(work, succeeded).record(duration);
     }
 
+    void add(TierLatencies latencies) {
+        registry.getPrometheusRegistry().register(latencies);
+    }
+
     void count(Counted counted, long amount) {
         counter(counted).increment((double) amount);
     }

@@ -58,6 +58,7 @@ public final class NodeMetrics implements Monitoring, Measurements.Listener {
                 ofMember("cluster", MemberGauges::cluster),
                 ofMember("host", MemberGauges::host),
                 ofMember("vms", MemberGauges::vms),
+                ofMember("tiers", MemberGauges::tiers),
                 ofMember("store", MemberGauges::store));
     }
 
@@ -129,6 +130,8 @@ public final class NodeMetrics implements Monitoring, Measurements.Listener {
     private void applyPending() {
         if (meters == null) {
             meters = new Meters();
+            meters.add(new TierLatencies(
+                    () -> member.get().map(running -> running.store().reads())));
         }
         while (!pending.isEmpty()) {
             pending.remove().accept(meters);

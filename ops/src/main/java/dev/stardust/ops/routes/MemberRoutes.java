@@ -32,6 +32,7 @@ public final class MemberRoutes {
         new ResizeRoutes(node).addTo(routes);
         new MemoryRoutes(node, vms).addTo(routes);
         new GuestGcRoutes(node).addTo(routes);
+        new TierRoutes(node).addTo(routes);
         DeploymentRoutes deployments = new DeploymentRoutes(node, vms);
         deployments.addTo(routes);
         VmRestorer restorer = new VmRestorer(node, deployments::start, vms::reboot);

@@ -32,7 +32,8 @@ public final class FirstReads {
         lists = new PrefetchLists(registry, ring, arrivals, watchMs, blocking);
     }
 
-    PrefetchLists lists() {
+    /** Internal: not part of the supported API. */
+    public PrefetchLists lists() {
         return lists;
     }
 

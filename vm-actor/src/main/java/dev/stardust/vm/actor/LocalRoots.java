@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -27,15 +28,24 @@ public final class LocalRoots {
         for (String vm : records.names()) {
             records.find(vm).ifPresent(record -> roots.add(record.spec(), "VM " + vm));
         }
+        for (Path map : maps(data)) {
+            add(roots, map, data);
+        }
+    }
+
+    /** Lists the extent maps of all VM disks and volumes. Internal: not part of the supported API. */
+    public static List<Path> maps(Path data) throws IOException {
+        List<Path> maps = new ArrayList<>();
         for (Path owners : List.of(DataLayout.vms(data), DataLayout.volumes(data))) {
             for (Path owner : list(owners)) {
                 for (Path file : list(owner)) {
                     if (MAP.matcher(file.getFileName().toString()).matches()) {
-                        add(roots, file, data);
+                        maps.add(file);
                     }
                 }
             }
         }
+        return maps;
     }
 
     private static void add(Roots roots, Path map, Path data) throws IOException {

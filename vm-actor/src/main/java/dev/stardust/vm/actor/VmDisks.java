@@ -31,6 +31,11 @@ public final class VmDisks {
         disks = new HostDisks(data, store, chunks, shared, arrivals, firstReads.lists());
     }
 
+    /** Internal: not part of the supported API. */
+    public VmDisks(HostDisks disks) {
+        this.disks = disks;
+    }
+
     HostDisks disks() {
         return disks;
     }

@@ -1,35 +1,32 @@
 package dev.stardust.vm.disk;
 
-import dev.stardust.chunk.memory.SharedView;
+import dev.stardust.chunk.memory.MemoryTierReader;
 import dev.stardust.chunk.store.SegmentReader;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.chunk.volume.MachineDisk.Use;
 import dev.stardust.chunk.volume.ManifestVolume;
-import dev.stardust.chunk.volume.SharedVolume;
+import dev.stardust.chunk.volume.SharedMaps;
+import dev.stardust.chunk.volume.TieredVolume;
 import dev.stardust.chunk.volume.Volume;
 import dev.stardust.vm.worker.EventSink;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Optional;
 import java.util.UUID;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Opens VM disks inside a worker. The disks read their chunks from the node's segment files, which the worker never
  * writes.
  */
 public final class DiskOpener implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(DiskOpener.class);
 
     private final Path segments;
 
-    /** The directory of the shared disk cache, or null if there is none. */
-    private final Path shared;
+    private final MemoryTierReader memory;
 
     private final Map<UUID, SegmentReader> readers = new HashMap<>();
 
@@ -45,7 +42,7 @@ public final class DiskOpener implements AutoCloseable {
      */
     public DiskOpener(Path segments, Path shared) {
         this.segments = segments;
-        this.shared = shared;
+        memory = new MemoryTierReader(shared);
     }
 
     /**
@@ -86,27 +83,21 @@ public final class DiskOpener implements AutoCloseable {
         return openLayers(files, readOnly, events::emit);
     }
 
-    private Volume base(ExtentMap map, DiskEvents events) throws IOException {
+    private Volume base(ExtentMap named, DiskEvents events) throws IOException {
+        ExtentMap map = preferShared(named);
         ManifestVolume own = ManifestVolume.of(
                 map,
                 reader(map.store()),
                 new AwaitedExtents(MissedExtents.AWAITED, map.manifest(), events),
                 new AwaitedExtents(MissedExtents.DAMAGED, map.manifest(), events));
-        Optional<SharedView> view = sharedView(map);
-        return view.isPresent() ? SharedVolume.of(own, view.get(), new SharedMisses(map.manifest(), events)) : own;
+        memory.refresh();
+        return new TieredVolume(map, own, memory, new ReadReporter(map.manifest(), events));
     }
 
-    /** The shared cache is optional, so a failure to open it is only logged. */
-    private Optional<SharedView> sharedView(ExtentMap map) {
-        if (shared == null) {
-            return Optional.empty();
-        }
-        try {
-            return SharedView.open(shared, map.manifest(), map.sizeBytes(), map.count());
-        } catch (IOException e) {
-            LOG.info("opening a disk without the shared cache: {}", e.getMessage());
-            return Optional.empty();
-        }
+    /** Returns the shared map of the same manifest if there is one, because the node updates it when chunks move. */
+    private ExtentMap preferShared(ExtentMap map) throws IOException {
+        Path file = SharedMaps.file(segments, map.manifest());
+        return !map.isLinked() && Files.exists(file) ? ExtentMap.open(file) : map;
     }
 
     /** Closes the segment readers. Close the disks first. */
@@ -116,6 +107,7 @@ public final class DiskOpener implements AutoCloseable {
             reader.close();
         }
         readers.clear();
+        memory.close();
     }
 
     private synchronized SegmentReader reader(UUID store) {

@@ -11,7 +11,7 @@ import java.util.function.BiConsumer;
  * @param extents the extent numbers, at most {@link #MOST}
  */
 public record MissedExtents(String root, int[] extents) {
-    /** The event for extents that were not in the shared cache and were read from the segment files. */
+    /** The event for extents that were read. Older workers report only the misses of the memory cache. */
     public static final String SHARED = "sharedMisses";
 
     /** The event for extents that a read waits for because they are not on this host. */

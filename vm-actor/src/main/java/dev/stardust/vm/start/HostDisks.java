@@ -5,7 +5,7 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.manifest.ManifestStore;
-import dev.stardust.chunk.memory.SharedDisks;
+import dev.stardust.chunk.memory.DiskCache;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.volume.DiskLayers;
@@ -37,7 +37,7 @@ import java.util.Optional;
 public final class HostDisks {
     private final ChunkStore store;
     private final ChunkTier chunks;
-    private final SharedDisks shared;
+    private final DiskCache shared;
     private final DiskArrivals arrivals;
     private final PrefetchLists prefetchLists;
     private final HostVolumes volumes;
@@ -57,7 +57,7 @@ public final class HostDisks {
             Path data,
             ChunkStore store,
             ChunkTier chunks,
-            SharedDisks shared,
+            DiskCache shared,
             DiskArrivals arrivals,
             PrefetchLists prefetchLists) {
         this.directories = new VmDirectories(DataLayout.vms(data));
@@ -256,14 +256,16 @@ public final class HostDisks {
     /** Writes an extent map for a manifest, and starts to fetch its missing chunks. */
     private Manifest writeExtentMap(Path extents, ChunkId root) throws IOException {
         Manifest manifest = ManifestStore.read(root, chunks);
-        ExtentMap.writeArriving(extents, manifest, root, store);
-        arrivals.add(extents, root);
+        arrivals.link(extents, manifest, root);
         return manifest;
     }
 
     /** Writes the extent map that a disk in use grows onto. */
     void prepareGrowth(DiskLayers disk, ChunkId root) throws IOException {
-        ExtentMap.writeArriving(DiskRebase.nextExtents(disk), ManifestStore.read(root, chunks), root, store);
+        Manifest manifest = ManifestStore.read(root, chunks);
+        arrivals.maps().publish(manifest, root);
+        // The worker renames this file, which its sandbox would not allow for a link.
+        ExtentMap.writeArriving(DiskRebase.nextExtents(disk), manifest, root, store);
     }
 
     /** Starts to fetch the missing chunks of a disk that has grown. */

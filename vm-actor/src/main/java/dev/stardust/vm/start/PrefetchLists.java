@@ -137,13 +137,26 @@ public final class PrefetchLists {
     private List<ChunkId> chunks(ChunkId root, ChunkId list) {
         try {
             Manifest manifest = ManifestStore.read(root, ring.get());
-            return (list == null ? IntStream.range(0, manifest.count()) : IntStream.of(extents(list)))
-                    .filter(extent -> extent >= 0 && extent < manifest.count())
-                    .mapToObj(manifest::id)
-                    .toList();
+            return ids(manifest, list == null ? IntStream.range(0, manifest.count()) : IntStream.of(extents(list)));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
+    }
+
+    private static List<ChunkId> ids(Manifest manifest, IntStream extents) {
+        return extents.filter(extent -> extent >= 0 && extent < manifest.count())
+                .mapToObj(manifest::id)
+                .toList();
+    }
+
+    /** Returns the chunk that lists a disk's first reads, once they have been recorded. */
+    public Optional<ChunkId> listOf(ChunkId root) {
+        return registry.now().get(key(root)).map(known -> ChunkId.ofHex(known.value()));
+    }
+
+    /** Returns the boot set of a disk: the chunks of its first reads. Blocks. */
+    public List<ChunkId> bootSet(Manifest manifest, ChunkId list) throws IOException {
+        return ids(manifest, IntStream.of(extents(list)));
     }
 
     private int[] extents(ChunkId list) throws IOException {

@@ -86,7 +86,13 @@ public final class HostVolumes {
      */
     public DiskFiles disk(VolumeMount volume) throws IOException {
         DiskLayers layers = free(volume);
-        long sizeMib = ExtentMap.open(layers.extents(layers.ground())).sizeBytes() / BYTES_PER_MIB;
+        Path extents = layers.extents(layers.ground());
+        ExtentMap map = ExtentMap.open(extents);
+        if (!volume.readOnly() && !map.isLinked() && !map.manifest().isZero()) {
+            // A private map keeps its chunks from moving between tiers.
+            arrivals.link(extents, ManifestStore.read(map.manifest(), chunks), map.manifest());
+        }
+        long sizeMib = map.sizeBytes() / BYTES_PER_MIB;
         if (volume.sizeMib() > sizeMib) {
             throw new IOException("volume " + volume.name() + " has " + sizeMib + " MiB, but the VM requests "
                     + volume.sizeMib() + " MiB. Enlarge it with 'stardust volume resize'");
@@ -214,7 +220,7 @@ public final class HostVolumes {
 
     private void createFrom(Path made, ChunkId root) throws IOException {
         Manifest content = ManifestStore.read(root, chunks);
-        ExtentMap.writeArriving(made.resolve(EXTENTS), content, root, store);
+        arrivals.maps().link(made.resolve(EXTENTS), content, root);
         DeltaVolume.open(made.resolve(DELTA), ManifestVolume.of(content, chunks), root)
                 .close();
     }

@@ -1,6 +1,7 @@
 package dev.stardust.vm.worker;
 
 import dev.stardust.chunk.arrival.ArrivingFile;
+import dev.stardust.chunk.store.SegmentDirectory;
 import dev.stardust.hypervisor.sandbox.Landlock;
 import dev.stardust.vm.device.Nic;
 import dev.stardust.vm.layout.DataLayout;
@@ -125,6 +126,11 @@ final class WorkerFiles {
         if (Files.exists(TUN)) {
             // Without CAP_NET_ADMIN the worker can open existing taps but cannot create any.
             files.device(TUN);
+        }
+        for (SegmentDirectory tier : List.of(SegmentDirectory.L2, SegmentDirectory.L3)) {
+            if (Files.isDirectory(tier.path(DataLayout.segments(data)))) {
+                files.read(tier.path(DataLayout.segments(data)));
+            }
         }
         Path shared = DataLayout.sharedMemory(data);
         if (Files.isDirectory(shared)) {

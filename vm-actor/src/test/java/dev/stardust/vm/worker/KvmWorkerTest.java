@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.BooleanNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -15,12 +16,13 @@ import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.manifest.StreamData;
-import dev.stardust.chunk.memory.SharedDisks;
-import dev.stardust.chunk.memory.SharedView;
+import dev.stardust.chunk.memory.MemoryTier;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.FileOpener;
 import dev.stardust.chunk.store.Root;
+import dev.stardust.chunk.store.TierLevel;
+import dev.stardust.chunk.store.TierReads;
 import dev.stardust.chunk.volume.ArrivingMap;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.MachineDisk;
@@ -51,6 +53,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -191,34 +194,34 @@ class KvmWorkerTest {
         String sha256 = DiskImages.make(data.resolve("segments"), image, extents);
         ExtentMap map = ExtentMap.open(extents);
         try (ChunkStore store = ChunkStore.open(data.resolve("segments"));
-                SharedDisks shared = new SharedDisks(memory, store, 1 << 30)) {
-            Manifest manifest = ManifestStore.read(map.manifest(), store);
-            shared.use("a", map.manifest(), manifest);
-            shared.use("b", map.manifest(), manifest);
+                MemoryTier shared = new MemoryTier(memory, store, 1 << 30)) {
             RemoteMachine first = readsWholeDisk("a", extents, sha256);
-            until("all of the disk was missed once", () -> {
-                JsonNode told = MISSES.poll(20, TimeUnit.MILLISECONDS);
-                if (told != null) {
-                    MissedExtents.pass(told, shared::want);
-                }
-                return shared.filledBytes() == image.length;
-            });
-            try (SharedView view = SharedView.open(memory, map.manifest(), map.sizeBytes(), map.count())
-                    .orElseThrow()) {
-                until("all of the disk is shared", () -> IntStream.range(0, map.count())
-                        .allMatch(view::has));
-            }
+            assertEquals(0, reportedReads(map).count(TierLevel.L1));
+            IntStream.range(0, map.count()).mapToObj(map::id).forEach(shared::load);
 
             RemoteMachine second = readsWholeDisk("b", extents, sha256);
-            assertEquals(null, MISSES.poll(300, TimeUnit.MILLISECONDS));
-            String mapped = map.manifest() + ".disk";
-            assertTrue(Files.readString(Path.of("/proc/" + second.workerPid() + "/maps"))
-                    .contains(mapped));
+            TierReads reads = reportedReads(map);
+            assertEquals(0, reads.count(TierLevel.L2));
+            assertTrue(reads.count(TierLevel.L1) >= map.count());
             await(first.destroy());
             await(second.destroy());
-            assertFalse(Files.readString(Path.of("/proc/" + second.workerPid() + "/maps"))
-                    .contains(mapped));
         }
+    }
+
+    private TierReads reportedReads(ExtentMap map) throws Exception {
+        BitSet read = new BitSet();
+        TierReads reads = new TierReads();
+        until("all extents were reported", () -> {
+            JsonNode report = MISSES.poll(20, TimeUnit.MILLISECONDS);
+            if (report != null
+                    && report.path("root").asText().equals(map.manifest().hex())) {
+                MissedExtents.pass(
+                        report, (root, extents) -> IntStream.of(extents).forEach(read::set));
+                reads.add(new ObjectMapper().convertValue(report.path("reads"), long[].class));
+            }
+            return read.cardinality() == map.count();
+        });
+        return reads;
     }
 
     @Test

@@ -1,0 +1,114 @@
+package dev.stardust.chunk.tier;
+
+import java.util.zip.CRC32C;
+import java.io.BufferedInputStream;
+import java.io.BufferedOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.Map;
+import java.util.zip.CheckedInputStream;
+import java.util.zip.CheckedOutputStream;
+import org.agrona.collections.Long2LongHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Remembers when each chunk of a host was last used, by fingerprint. A chunk that was never read counts from when it
+ * was first seen. Thread safe.
+ */
+final class ChunkHeat {
+    private static final Logger LOG = LoggerFactory.getLogger(ChunkHeat.class);
+    private static final long MAGIC = 0x5344484541543031L; // "SDHEAT01"
+    private static final long UNKNOWN = -1;
+
+    /** A chunk is hot if it is read twice within this time, but not within the same second. */
+    private static final long HOT_WITHIN_S = 3_600;
+
+    /** A value holds the time in seconds above these two flags. */
+    private static final long READ = 1;
+
+    private static final long SEEN = 2;
+    private static final int TIME_SHIFT = 2;
+
+    private Long2LongHashMap uses = new Long2LongHashMap(UNKNOWN);
+
+    /** Records a read, and returns whether the chunk is hot. */
+    synchronized boolean read(long fingerprint, long nowS) {
+        long before = uses.put(fingerprint, (nowS << TIME_SHIFT) | READ | SEEN);
+        return isRecentRead(before, nowS) && nowS != before >> TIME_SHIFT;
+    }
+
+    synchronized boolean wasReadRecently(long fingerprint, long nowS) {
+        return isRecentRead(uses.get(fingerprint), nowS);
+    }
+
+    private static boolean isRecentRead(long use, long nowS) {
+        return use != UNKNOWN && (use & READ) != 0 && nowS - (use >> TIME_SHIFT) <= HOT_WITHIN_S;
+    }
+
+    /** Returns when a chunk was last used. A time in the future, as after a clock change, is reset. */
+    synchronized long lastUseS(long fingerprint, long nowS) {
+        long use = uses.get(fingerprint);
+        if (use == UNKNOWN || use >> TIME_SHIFT > nowS) {
+            use = nowS << TIME_SHIFT;
+        }
+        uses.put(fingerprint, use | SEEN);
+        return use >> TIME_SHIFT;
+    }
+
+    synchronized void forget(long fingerprint) {
+        uses.remove(fingerprint);
+    }
+
+    /** Forgets the chunks that were neither read nor looked up since the previous call. */
+    synchronized void forgetUnseen() {
+        uses.entrySet().removeIfLong((fingerprint, use) -> (use & SEEN) == 0);
+        uses.replaceAllLong((fingerprint, use) -> use & ~SEEN);
+    }
+
+    /** Writes the magic, the count, the pairs and a CRC32C, big-endian. The file is only a hint, and is not synced. */
+    synchronized void save(Path file) throws IOException {
+        Path next = Path.of(file + ".tmp");
+        CRC32C crc = new CRC32C();
+        try (var out = new DataOutputStream(
+                new CheckedOutputStream(new BufferedOutputStream(Files.newOutputStream(next)), crc))) {
+            out.writeLong(MAGIC);
+            out.writeInt(uses.size());
+            for (Map.Entry<Long, Long> use : uses.entrySet()) {
+                out.writeLong(use.getKey());
+                out.writeLong(use.getValue());
+            }
+            out.writeInt((int) crc.getValue());
+        }
+        Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+    }
+
+    synchronized void load(Path file) {
+        CRC32C crc = new CRC32C();
+        try (var in =
+                new DataInputStream(new CheckedInputStream(new BufferedInputStream(Files.newInputStream(file)), crc))) {
+            if (in.readLong() != MAGIC) {
+                throw new IOException("unknown format");
+            }
+            int count = (int) Math.max(0, Math.min(in.readInt(), Files.size(file) / 16));
+            // Entries are saved in hash order, in which inserting them into a growing table takes quadratic time.
+            uses = new Long2LongHashMap(2 * count, 0.65f, UNKNOWN);
+            for (int i = 0; i < count; i++) {
+                uses.put(in.readLong(), Math.max(0, in.readLong()));
+            }
+            if ((int) crc.getValue() != in.readInt()) {
+                throw new IOException("wrong checksum");
+            }
+        } catch (NoSuchFileException none) {
+            // All chunks count as new.
+        } catch (IOException e) {
+            uses.clear();
+            LOG.warn("cannot read {}, so all chunks count as just used: {}", file, e.toString());
+        }
+    }
+}

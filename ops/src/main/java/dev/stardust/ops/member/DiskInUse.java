@@ -1,0 +1,49 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.CorruptChunkException;
+import dev.stardust.chunk.volume.ExtentMap;
+import dev.stardust.vm.actor.LocalRoots;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A manifest that a VM disk or a volume on this host is based on.
+ *
+ * @param file the disk's extent map
+ * @param movable false if the disk's reader might not find a chunk that has moved
+ */
+record DiskInUse(Path file, ChunkId root, boolean movable) {
+    private static final Logger LOG = LoggerFactory.getLogger(DiskInUse.class);
+
+    static List<DiskInUse> all(Path data) throws IOException {
+        List<DiskInUse> disks = new ArrayList<>();
+        for (Path file : LocalRoots.maps(data)) {
+            try {
+                boolean linked = Files.isSymbolicLink(file);
+                ChunkId root = linked
+                        ? ChunkId.ofHex(
+                                Files.readSymbolicLink(file).getFileName().toString())
+                        : ExtentMap.open(file).manifest();
+                if (!root.isZero()) {
+                    // The CD drive cannot wait for a chunk.
+                    disks.add(new DiskInUse(file, root, linked && !file.endsWith("cd.extents")));
+                }
+            } catch (NoSuchFileException | CorruptChunkException | IllegalArgumentException e) {
+                LOG.debug("skipping the extent map {}, which is gone or damaged: {}", file, e.toString());
+            }
+        }
+        return disks;
+    }
+
+    /** Returns the directory of the VM or volume. */
+    Path owner() {
+        return file.getParent();
+    }
+}

@@ -1,0 +1,218 @@
+package dev.stardust.ops.member;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chunk.arrival.DiskArrivals;
+import dev.stardust.chunk.memory.MemoryTier;
+import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.store.ChunkMover;
+import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.chunk.store.RemoteTier;
+import dev.stardust.chunk.store.SegmentDirectory;
+import dev.stardust.chunk.store.TierLevel;
+import dev.stardust.chunk.store.TierReads;
+import dev.stardust.chunk.tier.TierBalancer;
+import dev.stardust.chunk.tier.TierLimits;
+import dev.stardust.chunk.volume.ExtentMap;
+import dev.stardust.chunk.volume.SharedMaps;
+import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.ops.resource.Tiers;
+import dev.stardust.vm.catalog.TierPin;
+import dev.stardust.vm.disk.MissedExtents;
+import dev.stardust.vm.start.PrefetchLists;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import java.util.stream.StreamSupport;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the storage tiers of a host in the background, and reports their state. Thread safe.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class HostTiers implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(HostTiers.class);
+    private static final long TICK_MS = 1_000;
+    private static final long UPKEEP_NS = TimeUnit.SECONDS.toNanos(30);
+    private static final long MAX_PAUSE_NS = TimeUnit.MINUTES.toNanos(1);
+    private static final Duration IDLE_IN_MEMORY = Duration.ofMinutes(10);
+    private static final int MAX_QUEUED_REPORTS = 256;
+
+    private final Member member;
+    private final ChunkNode chunks;
+    private final ChunkStore store;
+    private final SharedMaps maps;
+    private final MemoryTier memory;
+    private final TierBalancer balancer;
+    private final PinnedChunks pinned;
+    private final ScheduledExecutorService mover = Daemons.one("tier-mover");
+
+    /** Reports are only hints, so those that the node cannot keep up with are dropped. */
+    private final ExecutorService reports = new ThreadPoolExecutor(
+            1,
+            1,
+            0,
+            TimeUnit.SECONDS,
+            new LinkedBlockingQueue<>(MAX_QUEUED_REPORTS),
+            Daemons.named("tier-reads"),
+            new ThreadPoolExecutor.DiscardPolicy());
+
+    // Accessed only by the mover's thread.
+    private List<TierPin> pins = List.of();
+    private long upkeepAtNs = System.nanoTime();
+    private long passAtNs = System.nanoTime();
+
+    HostTiers(
+            Member member,
+            ChunkNode chunks,
+            DiskArrivals arrivals,
+            MemoryTier memory,
+            PrefetchLists lists,
+            TierLimits limits) {
+        this.member = member;
+        this.chunks = chunks;
+        this.store = chunks.store();
+        this.maps = arrivals.maps();
+        this.memory = memory;
+        balancer = new TierBalancer(store, maps::redirect, chunks::remote, limits, () -> Instant.now()
+                .getEpochSecond());
+        pinned = new PinnedChunks(member, chunks.tier(), lists, balancer);
+        store.onRead(balancer::onRead);
+        arrivals.completeDisksWhile(balancer::hasSpace);
+    }
+
+    /** Starts to move chunks. The node must know the cluster state, which has the pins. */
+    void start() {
+        Daemons.every(mover, TICK_MS, "moving chunks between tiers", this::tick);
+    }
+
+    private void tick() {
+        long startNs = System.nanoTime();
+        if (startNs - passAtNs >= 0) {
+            balancer.pass(pinned::update);
+            // A pass that cannot succeed must not keep the disks busy.
+            boolean stuck = Stream.of(TierLevel.values())
+                    .anyMatch(tier -> !balancer.problem(tier).isEmpty());
+            passAtNs = System.nanoTime() + (stuck ? Math.min(MAX_PAUSE_NS, 4 * (System.nanoTime() - startNs)) : 0);
+        }
+        try {
+            upkeep();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private void upkeep() throws IOException {
+        boolean due = System.nanoTime() - upkeepAtNs >= 0;
+        if (due) {
+            upkeepAtNs = System.nanoTime() + UPKEEP_NS;
+            memory.evictIdle(IDLE_IN_MEMORY);
+            maps.retain(DiskInUse.all(member.settings().data()).stream()
+                    .map(DiskInUse::root)
+                    .collect(Collectors.toSet()));
+        }
+        List<TierPin> now = TierPin.all(member.catalog().now());
+        if (!now.equals(pins) || (due && (balancer.hasLowerTier() || !now.isEmpty()))) {
+            pins = now;
+            pinned.update();
+        }
+    }
+
+    /** Handles a worker's report of the extents that a disk has read. Does not block. */
+    void onReads(JsonNode report) {
+        store.reads()
+                .add(StreamSupport.stream(report.path("reads").spliterator(), false)
+                        .mapToLong(JsonNode::asLong)
+                        .toArray());
+        MissedExtents.pass(
+                report,
+                (root, extents) -> reports.execute(() -> maps.find(root).ifPresent(map -> onReads(map, extents))));
+    }
+
+    private void onReads(ExtentMap map, int[] extents) {
+        for (int extent : extents) {
+            if (extent >= 0 && extent < map.count()) {
+                balancer.onRead(map.id(extent));
+                memory.onRead(map.id(extent));
+            }
+        }
+    }
+
+    /** Returns the tiers of this host, fastest first. */
+    public List<Tiers.Tier> status() {
+        ChunkMover directories = store.mover();
+        List<Tiers.Tier> tiers = new ArrayList<>();
+        tiers.add(tier(TierLevel.L1, "memory", memory.usedBytes(), memory.limitBytes(), 0, memory.problem()));
+        tiers.add(directory(
+                directories.home(),
+                directories.storedBytes(SegmentDirectory.MAIN) + directories.storedBytes(SegmentDirectory.L2),
+                pinned.problem()));
+        if (SegmentDirectory.L3.isAttached(store.folder())) {
+            tiers.add(directory(SegmentDirectory.L3, directories.storedBytes(SegmentDirectory.L3), ""));
+        }
+        tiers.add(tier(TierLevel.PEERS, "other hosts", 0, 0, 0, ""));
+        chunks.remote()
+                .map(RemoteTier::status)
+                .ifPresent(l4 -> tiers.add(
+                        tier(TierLevel.L4, l4.location(), l4.storedBytes(), 0, l4.queuedBytes(), l4.problem())));
+        return tiers;
+    }
+
+    private Tiers.Tier directory(SegmentDirectory directory, long usedBytes, String otherProblem) {
+        Path path = directory.path(store.folder());
+        String problem = otherProblem.isEmpty() ? balancer.problem(directory.level()) : otherProblem;
+        try {
+            path = path.toRealPath();
+        } catch (IOException e) {
+            problem = "the directory is missing: mount its device";
+        }
+        return tier(directory.level(), path.toString(), usedBytes, balancer.capacityBytes(directory), 0, problem);
+    }
+
+    private Tiers.Tier tier(TierLevel level, String location, long used, long capacity, long queued, String problem) {
+        TierReads reads = store.reads();
+        long count = reads.count(level);
+        long all = Stream.of(TierLevel.values()).mapToLong(reads::count).sum();
+        return new Tiers.Tier(
+                level.label(),
+                location,
+                used,
+                capacity,
+                queued,
+                count,
+                count / (double) Math.max(1, all),
+                reads.totalUs(level),
+                reads.buckets(level),
+                problem);
+    }
+
+    /** Returns where the data of a VM on this host and of its volumes is. Blocks. */
+    Tiers.VmStorage locate(String vm, List<String> volumes) throws IOException {
+        return new VmStorageCounter(store.mover(), memory, maps)
+                .count(member.settings().data(), vm, volumes);
+    }
+
+    @Override
+    public void close() {
+        reports.shutdownNow();
+        balancer.stop();
+        Daemons.finish(mover, "moving chunks between tiers");
+        try {
+            balancer.saveHeat();
+        } catch (IOException e) {
+            LOG.warn("cannot save when each chunk was last used: {}", e.getMessage());
+        }
+    }
+}
