@@ -190,9 +190,9 @@ public final class DiskArrivals implements AutoCloseable {
     /** Fetches extents that readers are waiting for, also evicted ones. Unknown disks and extents are ignored. */
     public void want(ChunkId root, int[] extents) {
         loop.execute(() -> {
-            Disk disk = shared.find(root).map(this::disk).orElse(disks.get(root));
+            shared.find(root).ifPresent(map -> requeue(disk(map), IntStream.of(extents)));
+            Disk disk = disks.get(root);
             if (disk != null) {
-                requeue(disk, IntStream.of(extents));
                 disk.order.await(extents, System.nanoTime());
                 startFetches(disk);
             }

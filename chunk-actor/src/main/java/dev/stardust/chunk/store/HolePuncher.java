@@ -85,11 +85,16 @@ final class HolePuncher {
         NativeFile file = ledger.segments().file(number).file();
         long rawBytes = 0;
         long storedBytes = 0;
-        // Erase the headers first: after a crash, a header in front of a hole would claim a chunk that is gone.
+
         for (int i = dead.nextSetBit(0); i >= 0; i = dead.nextSetBit(i + 1)) {
             SegmentFormat.Header head = RecordReader.local().header(file, records.offset(i));
             rawBytes += head == null ? 0 : head.rawLength();
             storedBytes += head == null ? 0 : head.storedLength();
+        }
+        // The index goes first and the headers next: after a crash, neither may claim a chunk that is gone.
+        boolean full = !ledger.isActive(number);
+        SegmentIndex rest = ledger.dropRecords(number, dead, rawBytes, storedBytes);
+        for (int i = dead.nextSetBit(0); i >= 0; i = dead.nextSetBit(i + 1)) {
             file.punchHole(records.offset(i), SegmentFormat.RECORD_HEADER_BYTES);
         }
         ledger.syncSegment(number);
@@ -100,7 +105,9 @@ final class HolePuncher {
             int start = previous == null ? records.offset(i) : records.offset(i - 1) + previous.recordBytes();
             file.punchHole(start, records.offset(last) + records.recordBytes(last) - start);
         }
-        ledger.recordsPunched(number, dead, rawBytes, storedBytes);
+        if (full) {
+            ledger.ensureIndex(number, rest);
+        }
         return storedBytes;
     }
 }

@@ -181,12 +181,21 @@ final class SegmentLedger {
         return segments.isActive(number);
     }
 
-    /** Updates a segment's index and the totals after records were punched out. */
-    synchronized void recordsPunched(int number, BitSet gone, long goneRawBytes, long goneStoredBytes)
+    /** Removes records from a segment's index and from the totals, and returns the remaining ones. */
+    synchronized SegmentIndex dropRecords(int number, BitSet gone, long goneRawBytes, long goneStoredBytes)
             throws IOException {
-        segments.setRecords(number, records(number).without(gone, goneRawBytes, goneStoredBytes));
+        SegmentIndex rest = records(number).without(gone, goneRawBytes, goneStoredBytes);
+        segments.setRecords(number, rest);
         rawBytes -= goneRawBytes;
         storedBytes.merge(number, -goneStoredBytes, Long::sum);
+        return rest;
+    }
+
+    /** Writes a full segment's index if {@link #dropRecords} could not, because the disk was full. */
+    synchronized void ensureIndex(int number, SegmentIndex rest) throws IOException {
+        if (records(number).count() != rest.count()) {
+            segments.setRecords(number, rest);
+        }
     }
 
     synchronized StoreStats stats() {

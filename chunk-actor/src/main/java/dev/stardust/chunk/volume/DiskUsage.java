@@ -31,7 +31,8 @@ public record DiskUsage(long logicalBytes, long deltaBytes) {
         return new DiskUsage(data.count() * DeltaFormat.BLOCK_BYTES, deltaBytes);
     }
 
-    private static long allocatedBytes(Path path) throws IOException {
+    /** Returns the size of a file without its holes. */
+    public static long allocatedBytes(Path path) throws IOException {
         long bytes = 0;
         try (NativeFile file = NativeFile.openRead(path)) {
             long size = file.size();

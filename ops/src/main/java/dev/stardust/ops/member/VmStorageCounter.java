@@ -5,11 +5,16 @@ import dev.stardust.chunk.memory.MemoryTier;
 import dev.stardust.chunk.store.ChunkMover;
 import dev.stardust.chunk.store.SegmentDirectory;
 import dev.stardust.chunk.store.TierLevel;
+import dev.stardust.chunk.volume.DiskUsage;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.ops.resource.Tiers;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.start.SpareLinks;
 import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -30,7 +35,7 @@ record VmStorageCounter(ChunkMover store, MemoryTier memory, SharedMaps maps) {
         Map<ChunkId, DiskInUse> own = new HashMap<>();
         Map<ChunkId, DiskInUse> others = new HashMap<>();
         for (DiskInUse disk : DiskInUse.all(data)) {
-            if (!disk.owner().getFileName().toString().startsWith(SpareGuests.PREFIX)) {
+            if (!SpareLinks.isSpare(disk.owner())) {
                 (owners.contains(disk.owner()) ? own : others).put(disk.root(), disk);
             }
         }
@@ -84,6 +89,15 @@ record VmStorageCounter(ChunkMover store, MemoryTier memory, SharedMaps maps) {
     }
 
     private static long writtenBytes(Path owner) throws IOException {
-        return 0; // TODO
+        long bytes = 0;
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(
+                owner, file -> file.getFileName().toString().matches("(.*\\.)?delta(\\.[0-9]+)?"))) {
+            for (Path file : files) {
+                bytes += DiskUsage.allocatedBytes(file);
+            }
+        } catch (NoSuchFileException e) {
+            // The VM has not started yet, or its layers are being replaced.
+        }
+        return bytes;
     }
 }

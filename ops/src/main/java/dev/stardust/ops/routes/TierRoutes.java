@@ -6,7 +6,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.ops.api.Routes;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.TierQueries;
 import dev.stardust.ops.resource.Tiers;
 import dev.stardust.vm.catalog.HostEntry;

@@ -100,7 +100,7 @@ final class FrozenDisks {
         if (overlay.isPresent()) {
             OverlayFiles linked =
                     new OverlayFiles(HostDisks.layers(folder, disk).delta(), frozen.ground(), 1);
-            Files.createLink(linked.extents(), overlay.get().extents());
+            Files.createLink(linked.extents(), overlay.get().extents().toRealPath());
             Files.createFile(linked.marker());
         }
         for (int n = 0; n <= frozen.top(); n++) {
@@ -108,7 +108,7 @@ final class FrozenDisks {
                 boolean map = file.equals(frozen.extents(n));
                 DiskLayers linked = HostDisks.layers(folder, disk);
                 if (Files.exists(file)) {
-                    Files.createLink(map ? linked.extents(n) : linked.delta(n), file);
+                    Files.createLink(map ? linked.extents(n) : linked.delta(n), file.toRealPath());
                 }
             }
         }

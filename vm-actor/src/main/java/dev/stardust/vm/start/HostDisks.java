@@ -96,8 +96,7 @@ public final class HostDisks {
 
     /** Writes the extent map of a disk's next overlay. */
     public void writeOverlay(OverlayFiles overlay, Manifest manifest, ChunkId root) throws IOException {
-        ExtentMap.writeArriving(overlay.extents(), manifest, root, store);
-        arrivals.add(overlay.extents(), root);
+        arrivals.link(overlay.extents(), manifest, root);
     }
 
     /** Stops fetching the chunks of a replaced overlay. */

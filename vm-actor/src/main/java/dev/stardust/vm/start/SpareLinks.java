@@ -23,6 +23,11 @@ public final class SpareLinks {
         this.vms = vms;
     }
 
+    /** Whether a VM directory is that of a spare guest, or its former path. */
+    public static boolean isSpare(Path directory) {
+        return directory.getFileName().toString().startsWith(SpareGuests.PREFIX);
+    }
+
     /** Links a spare guest's former path to a VM's directory. */
     void add(String spare, String vm) throws IOException {
         links.put(vm, Files.createSymbolicLink(vms.resolve(spare), Path.of(vm)));
