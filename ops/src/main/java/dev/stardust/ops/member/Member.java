@@ -278,6 +278,9 @@ public final class Member implements AutoCloseable {
     /** Internal: not part of the supported API. */
     public ImageLoader imageLoader() {
         return imageLoader;
+    }
+
+    /** Internal: not part of the supported API. */
     public HostTiers tiers() {
         return storage.tiers();
     }
