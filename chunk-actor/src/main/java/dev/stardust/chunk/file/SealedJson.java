@@ -2,7 +2,10 @@ package dev.stardust.chunk.file;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.chunk.crypto.DataKey;
+import dev.stardust.chunk.crypto.FileKey;
 import dev.stardust.cluster.registry.DurableFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -13,6 +16,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.HexFormat;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.zip.CRC32C;
@@ -27,6 +31,8 @@ public final class SealedJson {
     private static final ObjectMapper JSON =
             new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
 
+    private static final int ENCRYPTED_AT = 1 + FileKey.BYTES;
+
     private SealedJson() {}
 
     /** Preloads the classes that serialize values of this type, which takes 40 ms the first time. */
@@ -40,7 +46,54 @@ public final class SealedJson {
 
     /** Writes {@code value} to {@code file}; durable when it returns. */
     public static void write(Path file, String kind, int version, Object value) throws IOException {
+        writeBody(file, kind, version, JSON.writeValueAsBytes(value));
+    }
+
+    /**
+     * Like {@link #write}, but encrypts the value if the {@link Keyring} has a key for the file. The body is then a zero
+     * byte, a {@link FileKey} and the encrypted JSON.
+     */
+    public static void writeSecret(Path file, String kind, int version, Object value) throws IOException {
         byte[] body = JSON.writeValueAsBytes(value);
+        Optional<FileKey> key = FileKey.forNew(file);
+        if (key.isPresent()) {
+            ByteBuffer out = ByteBuffer.allocate(ENCRYPTED_AT + body.length + DataKey.OVERHEAD_BYTES);
+            key.get().put(out, 1);
+            key.get().resolve(file).encrypt(ByteBuffer.wrap(body), out.position(ENCRYPTED_AT));
+            body = out.array();
+        }
+        writeBody(file, kind, version, body);
+    }
+
+    /** Returns whether a file of any kind holds an encrypted value. */
+    public static boolean isEncrypted(Path file) throws IOException {
+        return Files.readString(file, StandardCharsets.ISO_8859_1).contains("\n\0");
+    }
+
+    /** Rewrites a file of any kind with {@link #writeSecret}. */
+    public static void encrypt(Path file) throws IOException {
+        Matcher head = HEAD.matcher(Files.readString(file, StandardCharsets.ISO_8859_1));
+        if (!head.lookingAt()) {
+            throw new DamagedFileException(file + " is damaged: restore it from a backup or move it away");
+        }
+        int version = Integer.parseInt(head.group(2));
+        writeSecret(file, head.group(1), version, read(file, head.group(1), version, JsonNode.class));
+    }
+
+    private static byte[] plain(Path file, byte[] body) throws IOException {
+        int length = body.length - ENCRYPTED_AT - DataKey.OVERHEAD_BYTES;
+        if (length < 0 || body[0] != 0) {
+            return body;
+        }
+        ByteBuffer in = ByteBuffer.wrap(body);
+        ByteBuffer out = ByteBuffer.allocate(length);
+        if (!FileKey.get(in, 1).resolve(file).decrypt(in.position(ENCRYPTED_AT), out)) {
+            throw new DamagedFileException(file + " was modified: restore it from a backup or move it away");
+        }
+        return out.array();
+    }
+
+    private static void writeBody(Path file, String kind, int version, byte[] body) throws IOException {
         String head =
                 kind + " " + version + " crc32c=" + checksum(kind, version, body) + " bytes=" + body.length + "\n";
         Path beside = file.resolveSibling(file.getFileName() + ".new");
@@ -91,7 +144,7 @@ public final class SealedJson {
                     file + " is damaged (its checksum is wrong): restore it from a backup or move it away");
         }
         try {
-            return JSON.readValue(body, type);
+            return JSON.readValue(plain(file, body), type);
         } catch (JsonProcessingException e) {
             throw new DamagedFileException(file + " is not a valid " + kind + " file: " + e.getOriginalMessage());
         }

@@ -67,7 +67,7 @@ public record DiskLayers(Path extents, Path delta, int ground, int top) {
     public static void clear(Path folder) throws IOException {
         // Delete the first deltas first: a multi-layer disk without one cannot be opened, so a crash exposes no wrong
         // data.
-        for (String files : List.of("*.delta", "*.delta.*", "*.extents.*")) {
+        for (String files : List.of("*" + DeltaEncryption.SUFFIX, "*.delta", "*.delta.*", "*.extents.*")) {
             try (DirectoryStream<Path> written = Files.newDirectoryStream(folder, files)) {
                 for (Path file : written) {
                     Files.deleteIfExists(file);

@@ -109,9 +109,11 @@ public final class DiskRebase {
             return;
         }
         NativeFile.syncDirectory(delta.getParent());
+        DeltaEncryption.cancel(delta);
         String upperLayers = "{" + extents.getFileName() + "," + delta.getFileName() + "}.[0-9]*";
         try (DirectoryStream<Path> files = Files.newDirectoryStream(delta.getParent(), upperLayers)) {
             for (Path file : files) {
+                DeltaEncryption.cancel(file);
                 Files.deleteIfExists(file);
             }
         }

@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
@@ -370,6 +371,26 @@ public final class MachineDisk implements Volume {
     void requireOpen() throws IOException {
         if (closing) {
             throw new IOException("the disk was closed");
+        }
+    }
+
+    /** Does one short step of encrypting the plain layers. Returns false if there was nothing to do. */
+    public boolean encryptSome() throws IOException {
+        synchronized (maintenanceLock) {
+            Map<Integer, DeltaVolume> all = new TreeMap<>();
+            synchronized (this) {
+                all.putAll(layers);
+                all.put(0, first);
+                if (next != null) {
+                    all.put(layers.lastKey() + 1, next);
+                }
+            }
+            for (Map.Entry<Integer, DeltaVolume> layer : all.entrySet()) {
+                if (use == Use.WRITE && layer.getValue().encryptSome(files.delta(layer.getKey()))) {
+                    return true;
+                }
+            }
+            return false;
         }
     }
 

@@ -53,12 +53,12 @@ public final class RaftRegistry implements Registry, AutoCloseable {
     private final RaftMembers members;
     private final MajorityCheck majority;
 
-    private RaftRegistry(RaftSettings settings, Credentials credentials) throws IOException {
+    private RaftRegistry(RaftSettings settings, Credentials credentials, StateCipher cipher) throws IOException {
         this.settings = settings;
         thread = scheduler("registry-client");
         guard = scheduler("registry-guard");
         try {
-            host = new RaftServerSupervisor(settings, view, credentials);
+            host = new RaftServerSupervisor(settings, view, credentials, cipher);
         } catch (IOException | RuntimeException e) {
             thread.shutdownNow();
             guard.shutdownNow();
@@ -95,7 +95,13 @@ public final class RaftRegistry implements Registry, AutoCloseable {
 
     /** Starts the peer with TLS, accepting only peers of the same CA. Null credentials select plain text. */
     public static RaftRegistry start(RaftSettings settings, Credentials credentials) throws IOException {
-        return new RaftRegistry(settings, credentials);
+        return start(settings, credentials, StateCipher.NONE);
+    }
+
+    /** Starts a peer that can store encrypted state. Internal: not part of the supported API. */
+    public static RaftRegistry start(RaftSettings settings, Credentials credentials, StateCipher cipher)
+            throws IOException {
+        return new RaftRegistry(settings, credentials, cipher);
     }
 
     private static ScheduledThreadPoolExecutor scheduler(String name) {

@@ -52,6 +52,7 @@ final class RaftServerSupervisor {
     private final RaftGroupId groupId;
     private volatile boolean left;
     private final LocalView view;
+    private final StateCipher cipher;
     private final RaftIdentity identity;
     private final RaftMetaFiles metaFiles;
     private volatile RaftServer server;
@@ -63,12 +64,14 @@ final class RaftServerSupervisor {
     /** The server whose elections are paused, if any. */
     private volatile RaftServer aside;
 
-    RaftServerSupervisor(RaftSettings settings, LocalView view, Credentials credentials) throws IOException {
+    RaftServerSupervisor(RaftSettings settings, LocalView view, Credentials credentials, StateCipher cipher)
+            throws IOException {
         if (credentials != null) {
             RaftTls.configure(parameters, credentials);
         }
         this.settings = settings;
         this.view = view;
+        this.cipher = cipher;
         this.properties = RatisConfig.of(settings);
         this.groupId = RaftGroupId.valueOf(settings.groupId());
         this.identity = RaftIdentity.claim(settings);
@@ -84,6 +87,9 @@ final class RaftServerSupervisor {
         RaftServer fresh = null;
         try {
             metaFiles.repair();
+            if (cipher.isHostEncrypted()) {
+                RaftFileEncryption.run(settings.storageDir(), cipher);
+            }
             fresh = RaftServer.newBuilder()
                     .setServerId(selfId())
                     // A joining node starts without peers. It neither votes nor stands for election until a leader
@@ -92,7 +98,7 @@ final class RaftServerSupervisor {
                     .setOption(RaftStorage.StartupOption.RECOVER)
                     .setProperties(properties)
                     .setParameters(parameters)
-                    .setStateMachineRegistry(id -> new RegistryStateMachine(view))
+                    .setStateMachineRegistry(id -> new RegistryStateMachine(view, cipher))
                     .build();
             fresh.start();
             stopElectionTimerOfListener(fresh.getDivision(groupId));

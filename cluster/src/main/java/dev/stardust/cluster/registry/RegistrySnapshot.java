@@ -8,6 +8,7 @@ import java.io.EOFException;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.SortedMap;
@@ -38,8 +39,14 @@ final class RegistrySnapshot {
 
     /** Writes and fsyncs the file. */
     static void write(RegistryState state, Path file) throws IOException {
+        write(state, file, StateCipher.NONE);
+    }
+
+    static void write(RegistryState state, Path file, StateCipher cipher) throws IOException {
         try (FileOutputStream raw = new FileOutputStream(file.toFile())) {
-            CheckedOutputStream checked = new CheckedOutputStream(new BufferedOutputStream(raw, 1 << 16), new CRC32C());
+            OutputStream stored = cipher.covers(state) ? EncryptedSnapshot.encrypting(raw, cipher) : raw;
+            CheckedOutputStream checked =
+                    new CheckedOutputStream(new BufferedOutputStream(stored, 1 << 16), new CRC32C());
             DataOutputStream out = new DataOutputStream(checked);
             out.writeLong(MAGIC);
             out.writeInt(VERSION);
@@ -88,8 +95,12 @@ final class RegistrySnapshot {
 
     /** Reads a snapshot. An {@link IOException} names the file and the problem. */
     static RegistryState read(Path file) throws IOException {
+        return read(file, StateCipher.NONE);
+    }
+
+    static RegistryState read(Path file, StateCipher cipher) throws IOException {
         try (InputStream raw = new BufferedInputStream(Files.newInputStream(file), 1 << 16)) {
-            return read(raw);
+            return read(EncryptedSnapshot.is(file) ? EncryptedSnapshot.decrypting(raw, cipher) : raw);
         } catch (EOFException e) {
             throw new IOException("cluster state snapshot " + file + " is truncated", e);
         } catch (IOException e) {

@@ -23,12 +23,15 @@ import org.apache.ratis.util.LifeCycle;
  * loads snapshots.
  */
 final class RegistryStateMachine extends BaseStateMachine {
-    private final SnapshotFiles snapshots = new SnapshotFiles();
+    private final SnapshotFiles snapshots;
+    private final StateCipher cipher;
     private final LocalView view;
     private volatile RegistryState state = RegistryState.EMPTY;
     private volatile boolean logFailed;
 
-    RegistryStateMachine(LocalView view) {
+    RegistryStateMachine(LocalView view, StateCipher cipher) {
+        this.cipher = cipher;
+        snapshots = new SnapshotFiles(cipher);
         this.view = view;
     }
 
@@ -88,7 +91,15 @@ final class RegistryStateMachine extends BaseStateMachine {
     public TransactionContext startTransaction(RaftClientRequest request) throws IOException {
         TransactionContext context = super.startTransaction(request);
         try {
-            TxnCodec.decode(request.getMessage().getContent().toByteArray());
+            byte[] txn = request.getMessage().getContent().toByteArray();
+            TxnCodec.decode(txn);
+            if (cipher.covers(state)) {
+                return TransactionContext.newBuilder()
+                        .setStateMachine(this)
+                        .setClientRequest(request)
+                        .setLogData(UnsafeByteOperations.unsafeWrap(cipher.encrypt(txn)))
+                        .build();
+            }
         } catch (IOException e) {
             context.setException(e);
         }
@@ -100,7 +111,8 @@ final class RegistryStateMachine extends BaseStateMachine {
         LogEntryProto entry = context.getLogEntry();
         Txn txn;
         try {
-            txn = TxnCodec.decode(entry.getStateMachineLogEntry().getLogData().toByteArray());
+            txn = TxnCodec.decode(
+                    cipher.plain(entry.getStateMachineLogEntry().getLogData().toByteArray()));
         } catch (IOException e) {
             // Continuing would make this peer's state diverge. Ratis closes the server on this exception.
             throw new IllegalStateException("cannot apply log entry " + entry.getIndex() + ": " + e.getMessage(), e);

@@ -21,8 +21,13 @@ final class SnapshotFiles {
 
     private final SimpleStateMachineStorage storage = new SimpleStateMachineStorage();
     private final ExecutorService thread = Daemons.one("registry-snapshot");
+    private final StateCipher cipher;
     private Future<Long> writing;
     private long newest = RaftLog.INVALID_LOG_INDEX;
+
+    SnapshotFiles(StateCipher cipher) {
+        this.cipher = cipher;
+    }
 
     SimpleStateMachineStorage storage() {
         return storage;
@@ -35,7 +40,7 @@ final class SnapshotFiles {
             return null;
         }
         newest = Math.max(newest, info.getIndex());
-        return new Loaded(RegistrySnapshot.read(info.getFile().getPath()), info.getTermIndex());
+        return new Loaded(RegistrySnapshot.read(info.getFile().getPath(), cipher), info.getTermIndex());
     }
 
     /**
@@ -70,7 +75,7 @@ final class SnapshotFiles {
     private long write(RegistryState state, TermIndex upTo) throws IOException {
         Path file = storage.getSnapshotFile(upTo.getTerm(), upTo.getIndex()).toPath();
         Path temporary = file.resolveSibling(file.getFileName() + ".tmp");
-        RegistrySnapshot.write(state, temporary);
+        RegistrySnapshot.write(state, temporary, cipher);
         MD5Hash md5 = MD5FileUtil.computeMd5ForFile(temporary.toFile());
         // The order matters: Ratis may delete a digest without a snapshot at any time, and skips a snapshot without a
         // digest at startup. Both must be durable before the log is truncated.

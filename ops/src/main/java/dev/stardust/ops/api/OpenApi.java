@@ -1,6 +1,5 @@
 package dev.stardust.ops.api;
 
-import dev.stardust.ops.resource.Distribution;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -10,6 +9,8 @@ import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.Distribution;
+import dev.stardust.ops.resource.Encryption;
 import dev.stardust.ops.resource.EventStream;
 import dev.stardust.ops.resource.GuestGc;
 import dev.stardust.ops.resource.Guests;
@@ -49,6 +50,7 @@ final class OpenApi {
             Bundles.class,
             Checks.class,
             Clusters.class,
+            Encryption.class,
             Deployments.class,
             Distribution.class,
             GuestGc.class,

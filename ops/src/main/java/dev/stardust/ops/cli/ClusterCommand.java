@@ -26,6 +26,9 @@ import picocli.CommandLine.Parameters;
             ClusterAdminCommands.Backup.class,
             ClusterAdminCommands.Recover.class,
             ClusterAdminCommands.Restore.class,
+            EncryptionCommands.Encrypt.class,
+            EncryptionCommands.ExportKey.class,
+            EncryptionCommands.RotateKey.class,
             ClusterAdminCommands.ResetKey.class
         })
 final class ClusterCommand {

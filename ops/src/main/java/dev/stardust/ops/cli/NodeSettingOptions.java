@@ -176,6 +176,24 @@ final class NodeSettingOptions {
     private String tierColdAfter;
 
     @Option(
+            names = "--master-key-file",
+            paramLabel = "FILE",
+            description = "Read the master key for encryption at rest from this file.")
+    private Path masterKeyFile;
+
+    @Option(
+            names = "--master-key-command",
+            paramLabel = "COMMAND",
+            description = "Read the master key from the output of this shell command.")
+    private String masterKeyCommand;
+
+    @Option(
+            names = "--recovery-key-file",
+            paramLabel = "FILE",
+            description = "Restore the cluster key from this recovery key if the master key cannot unlock it.")
+    private Path recoveryKeyFile;
+
+    @Option(
             names = "--mtu",
             paramLabel = "BYTES",
             description = "Set the MTU of the network between nodes, in bytes (default: 1500, or the MTU of this"
@@ -213,6 +231,9 @@ final class NodeSettingOptions {
         put(options, "l3-size", l3Size);
         put(options, "tier-watermarks", tierWatermarks);
         put(options, "tier-cold-after", tierColdAfter);
+        put(options, "master-key-file", masterKeyFile == null ? null : masterKeyFile.toAbsolutePath());
+        put(options, "master-key-command", masterKeyCommand);
+        put(options, "recovery-key-file", recoveryKeyFile == null ? null : recoveryKeyFile.toAbsolutePath());
         put(options, "mtu", mtu);
         put(options, "fast-boot", fastBoot);
         put(options, "lazy-from-mib", lazyFromMib);

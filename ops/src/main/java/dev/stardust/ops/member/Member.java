@@ -14,6 +14,7 @@ import dev.stardust.cluster.security.Credentials;
 import dev.stardust.cluster.security.KeyWrapper;
 import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.cluster.security.keys.ClusterKeyStore;
+import dev.stardust.cluster.security.keys.HostKeys;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
@@ -69,7 +70,8 @@ public final class Member implements AutoCloseable {
     private final Hosts hosts;
     private final HostLease lease;
     private final CompletableFuture<Void> left = new CompletableFuture<>();
-    private KeyWrapper keys;
+    private ClusterKeyStore keys;
+    private EncryptionRuntime encryption;
     private StorageRuntime storage;
     private VmRuntime vms;
     private Keepers keepers;
@@ -113,10 +115,30 @@ public final class Member implements AutoCloseable {
             Class<?> workerMain,
             Credentials credentials)
             throws IOException, InterruptedException {
+        return start(
+                settings,
+                identity,
+                registry,
+                launcher,
+                workerMain,
+                credentials,
+                new MasterKeySource(settings).unlock(identity.cluster()));
+    }
+
+    /** Starts a node with the keys that its Raft store uses. Internal: not part of the supported API. */
+    public static Member start(
+            Settings settings,
+            Identity identity,
+            RaftRegistry registry,
+            WorkerLauncher launcher,
+            Class<?> workerMain,
+            Credentials credentials,
+            HostKeys hostKeys)
+            throws IOException, InterruptedException {
         Member member = new Member(settings, identity, registry, credentials);
         member.components.add(registry);
         try {
-            member.open(launcher, workerMain);
+            member.open(launcher, workerMain, hostKeys);
             return member;
         } catch (IOException | InterruptedException | RuntimeException e) {
             member.close();
@@ -124,16 +146,18 @@ public final class Member implements AutoCloseable {
         }
     }
 
-    private void open(WorkerLauncher launcher, Class<?> workerMain) throws IOException, InterruptedException {
+    private void open(WorkerLauncher launcher, Class<?> workerMain, HostKeys hostKeys)
+            throws IOException, InterruptedException {
         String hostId = identity.hostId();
         HostAddress self = address();
         Path data = settings.data();
         CompletionStage<Hypervisors> probe = VmRuntime.probeHypervisors(settings, blocking);
         components.add(lease.watchEnds());
-        keys = components.add(new ClusterKeyStore(
-                registry, hostId, DataLayout.clusterKey(data, identity.cluster()), this::hostsWithKeyStore));
+        keys = components.add(new ClusterKeyStore(registry, hostId, hostKeys, this::hostsWithKeyStore));
+        encryption = new EncryptionRuntime(this, hostKeys, components);
         storage = new StorageRuntime(this, ChunkPeers.of(directory, () -> node.classicSystem()), components);
         vms = new VmRuntime(this, storage, launcher, workerMain, probe, components);
+        encryption.start(vms.workers(), components);
         keepers = new Keepers(hostId, data, catalog, vms.workers(), HostSystem.IS_LINUX && launcher.startsProcesses());
         vms.resume(keepers, components);
 
@@ -265,6 +289,16 @@ public final class Member implements AutoCloseable {
     /** Returns the key store, which wraps keys with the cluster key. */
     public KeyWrapper keys() {
         return keys;
+    }
+
+    /** Internal: not part of the supported API. */
+    public ClusterKeyStore keyStore() {
+        return keys;
+    }
+
+    /** Internal: not part of the supported API. */
+    public EncryptionRuntime encryption() {
+        return encryption;
     }
 
     public ChunkNode chunks() {

@@ -71,7 +71,7 @@ public record Settings(
         boolean insecure,
         Map<String, String> storage) {
     private static final Set<String> STORAGE_FLAGS =
-            Set.of("--serve-images", "--serve-images-address", "--l2-dir", "--l2-size", "--l3-dir", "--l3-size", "--tier-watermarks", "--tier-cold-after");
+            Set.of("--master-key-file", "--master-key-command", "--recovery-key-file", "--serve-images", "--serve-images-address", "--l2-dir", "--l2-size", "--l3-dir", "--l3-size", "--tier-watermarks", "--tier-cold-after");
 
     private static final Set<String> FLAGS = Set.of(
             "--data",

@@ -67,8 +67,9 @@ public final class SharedFolder implements AutoCloseable {
         }
     }
 
-    /** Removes the directory that a killed node left behind, if there is one. */
+    /** Removes the directories in shared memory that a killed node left behind. */
     public static void removeLeft(Path data) throws IOException {
+        new RamDirectory(data).remove();
         Path link = DataLayout.sharedMemory(data);
         if (!Files.isSymbolicLink(link)) {
             return;

@@ -56,6 +56,7 @@ final class StorageRuntime {
                 .sealing(member.tlsStage().dialsTls());
         TierSettings tierSettings = TierSettings.of(settings.storage());
         store = components.add(tierSettings.openStore(DataLayout.segments(data)).compressing(settings.zstdLevel()));
+        EncryptionRuntime.unlock(store, data);
         DiskFile.removeLeftovers(Member.temporary(settings));
         member.catalog().holdBy(store);
         RingView ring = new RingView();

@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.hypervisor.libc.HostSystem;
@@ -177,11 +178,13 @@ final class VmRuntime {
                         workerMain.getName(),
                         Stream.concat(
                                         Installation.archiveOptions(Installation.Jvm.WORKER).stream(),
-                                        !member.speaksTls()
-                                                ? Stream.empty()
-                                                : WorkerSettings.SEALING_JAVA_OPTIONS.stream())
+                                        !needsJavaAes() ? Stream.empty() : WorkerSettings.SEALING_JAVA_OPTIONS.stream())
                                 .toList())
                 .confined(settings.confine());
+    }
+
+    private boolean needsJavaAes() {
+        return member.speaksTls() || (DataLayout.isEncrypted(settings.data()) && !DataKey.hasNativeCiphers());
     }
 
     private HostNetwork network(HostAddress self) throws IOException {

@@ -145,7 +145,19 @@ final class ClusterRecovery implements AutoCloseable {
         session.currentMember()
                 .ifPresent(
                         member -> member.catalog().shown().toCompletableFuture().join());
-        return StateEntries.of(session.state()).backup(session.identity().cluster());
+        RegistryState state = session.state();
+        Clusters.Backup plain = StateEntries.of(state).backup(session.identity().cluster());
+        return session.hostKeys().covers(state)
+                ? withEntries(plain, () -> session.hostKeys().encrypt(plain.entries()))
+                : plain;
+    }
+
+    private StateEntries entriesOf(Clusters.Backup backup) {
+        return StateEntries.of(withEntries(backup, () -> session.hostKeys().plain(backup.entries())));
+    }
+
+    private static Clusters.Backup withEntries(Clusters.Backup backup, FileWork<byte[]> entries) {
+        return new Clusters.Backup(backup.cluster(), backup.revision(), backup.made(), FileWork.done(entries));
     }
 
     /**
@@ -194,7 +206,7 @@ final class ClusterRecovery implements AutoCloseable {
         }
         Map<String, String> others = peers.others(Picture.of(session.state()));
         boolean knowsBetter = isLater(session.state().revision(), self.generation(), source);
-        StateEntries saved = StateEntries.of(source);
+        StateEntries saved = entriesOf(source);
         Picture savedPicture = saved.picture();
         peers.others(savedPicture)
                 .forEach((id, address) -> others.merge(id, address, (own, then) -> knowsBetter ? own : then));
@@ -205,7 +217,7 @@ final class ClusterRecovery implements AutoCloseable {
         }
         Optional<Peers.Peer> ahead = ahead(status(""), living);
         StateEntries newest = ahead.map(
-                        peer -> StateEntries.of(keys.client(peer.address()).ask(Clusters.BACKUP, null)))
+                        peer -> entriesOf(keys.client(peer.address()).ask(Clusters.BACKUP, null)))
                 .orElseGet(() -> StateEntries.of(session.state()));
         String from = request.backup() != null
                 ? "the backup of " + source.made()

@@ -11,20 +11,25 @@ import dev.stardust.cluster.registry.RegistryException;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.cluster.security.Credentials;
+import dev.stardust.cluster.security.keys.HostKeys;
 import dev.stardust.ops.member.Identity;
+import dev.stardust.ops.member.MasterKeySource;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.vm.actor.Inventory;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
@@ -44,6 +49,7 @@ final class ClusterSession implements AutoCloseable {
     private final NodeKeys keys;
     private final WorkerLauncher launcher;
     private final CompletableFuture<Void> left = new CompletableFuture<>();
+    private final Map<String, HostKeys> hostKeys = new ConcurrentHashMap<>();
     private volatile Identity identity;
     private volatile RaftRegistry registry;
     private volatile Member member;
@@ -66,6 +72,35 @@ final class ClusterSession implements AutoCloseable {
 
     Identity identity() {
         return identity;
+    }
+
+    HostKeys hostKeys() {
+        return hostKeys(identity.cluster());
+    }
+
+    /** Returns this host's keys of a cluster. The first call reads the master key. */
+    HostKeys hostKeys(String cluster) {
+        return hostKeys.computeIfAbsent(cluster, new MasterKeySource(settings)::unlock);
+    }
+
+    /** Undoes a failed attempt to join an encrypted cluster. A host with chunks has been a member, and stays marked. */
+    void forgetKeys() throws IOException {
+        hostKeys.clear();
+        if (Files.notExists(DataLayout.segments(settings.data()))) {
+            Files.deleteIfExists(DataLayout.encryptionMark(settings.data()));
+        }
+    }
+
+    /** Restarts the node's components as an encrypted host. A failure stops the node. */
+    synchronized void restartEncrypted() throws IOException, InterruptedException {
+        stopComponents();
+        try {
+            hostKeys().markEncrypted();
+            resume();
+        } catch (IOException | RuntimeException e) {
+            left.completeExceptionally(e);
+            throw e;
+        }
     }
 
     HostAddress address() {
@@ -219,8 +254,11 @@ final class ClusterSession implements AutoCloseable {
     /** Joins the cluster state of an existing member. */
     synchronized void join(Identity next, JoinClient sponsor) throws IOException, InterruptedException {
         replace(next, RaftSettings::joining, () -> {}, fresh -> {
-            sponsor.admit(
-                    new Nodes.Newcomer(next.hostId(), settings.name(), address().raft()));
+            sponsor.admit(new Nodes.Newcomer(
+                    next.hostId(),
+                    settings.name(),
+                    address().raft(),
+                    hostKeys(next.cluster()).isHostEncrypted() ? true : null));
             fresh.awaitAdded(ADDED_TIMEOUT_MS);
             if (!identity.cluster().isEmpty()) {
                 // The new cluster state may know neither this host nor its VMs.
@@ -286,13 +324,13 @@ final class ClusterSession implements AutoCloseable {
         }
         RaftSettings raft = how.of(as.peerId(), address().raft(), as.group(), as.raftFolder(settings.data()));
         credentials = keys.credentials();
-        registry = RaftRegistry.start(existing ? raft.existing() : raft, credentials);
+        registry = RaftRegistry.start(existing ? raft.existing() : raft, credentials, hostKeys(as.cluster()));
         return registry;
     }
 
     private void startMember(RaftRegistry open) throws IOException, InterruptedException {
         try {
-            member = Member.start(settings, identity, open, launcher, WorkerMain.class, credentials);
+            member = Member.start(settings, identity, open, launcher, WorkerMain.class, credentials, hostKeys());
         } finally {
             registry = member == null ? null : open; // A member that fails to start has closed the store.
         }

@@ -6,9 +6,11 @@ import dev.stardust.ops.api.Call;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.ops.resource.Encryption;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Cluster;
 import dev.stardust.ops.resource.Nodes.Newcomer;
+import dev.stardust.ops.resource.Operation;
 import java.util.Map;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -23,6 +25,21 @@ interface JoinClient {
 
     /** Asks the member to add the joining node. */
     void admit(Newcomer newcomer);
+
+    /** Runs an operation on the member. */
+    <Q, A> A ask(Operation<Q, A> operation, Q body);
+
+    /** Returns whether the member encrypts its data. */
+    default boolean isEncrypted() {
+        try {
+            return !ask(Encryption.HOST, null).state().equals(Encryption.OFF);
+        } catch (ClusterException e) {
+            if (e.code() == ErrorCode.NOT_FOUND) {
+                return false; // An older version has no encryption.
+            }
+            throw e;
+        }
+    }
 
     /** Returns a client for a member that is reached over HTTP. */
     static JoinClient at(ApiClient api) {
@@ -47,7 +64,12 @@ interface JoinClient {
 
             @Override
             public void admit(Newcomer newcomer) {
-                relayingErrors(() -> api.ask(Nodes.ADMIT, newcomer));
+                ask(Nodes.ADMIT, newcomer);
+            }
+
+            @Override
+            public <Q, A> A ask(Operation<Q, A> operation, Q body) {
+                return relayingErrors(() -> api.ask(operation, body));
             }
         };
     }
@@ -92,8 +114,13 @@ interface JoinClient {
 
             @Override
             public void admit(Newcomer newcomer) {
-                member.routes()
-                        .ask(Nodes.ADMIT, Call.of(newcomer, Map.of()))
+                ask(Nodes.ADMIT, newcomer);
+            }
+
+            @Override
+            public <Q, A> A ask(Operation<Q, A> operation, Q body) {
+                return member.routes()
+                        .ask(operation, Call.of(body, Map.of()))
                         .toCompletableFuture()
                         .join();
             }

@@ -46,6 +46,7 @@ final class NodeService implements AutoCloseable {
     private final ClusterSession session;
     private final ClusterRecovery recoveries;
     private final AuthorityInstaller installer;
+    private final EncryptionSwitch encryption;
     private final Routes routes = new Routes();
     private volatile boolean starting;
 
@@ -61,6 +62,8 @@ final class NodeService implements AutoCloseable {
         recoveries = new ClusterRecovery(settings, session, keys);
         installer = new AuthorityInstaller(settings, session, keys);
         TlsSwitch tlsSwitch = new TlsSwitch(session, keys, installer, recoveries);
+        encryption = new EncryptionSwitch(settings, session, keys, installer);
+        encryption.addTo(routes);
         Named self = new Named(settings.name());
         routes.on(Nodes.SELF, call -> CompletableFuture.completedFuture(self()))
                 .on(
@@ -228,6 +231,7 @@ final class NodeService implements AutoCloseable {
                     "cannot join without --token: the cluster uses TLS. Run 'stardust cluster token' on a"
                             + " member to get a join token");
         }
+        encryption.prepareJoin(cluster.uuid(), sponsor);
         session.join(session.identityIn(cluster.uuid(), sponsor.generation()), sponsor);
         return cluster.uuid();
     }
@@ -237,6 +241,7 @@ final class NodeService implements AutoCloseable {
         return runInBackground(() -> {
             synchronized (this) {
                 requireStandby();
+                session.forgetKeys();
                 starting = true;
                 String token = keys.token();
                 Credentials credentials = keys.credentials();
@@ -271,11 +276,11 @@ final class NodeService implements AutoCloseable {
     }
 
     /** Work that blocks and may fail. */
-    private interface Work<T> {
+    interface Work<T> {
         T run() throws IOException, InterruptedException;
     }
 
-    private static <T> CompletionStage<T> runInBackground(Work<T> work) {
+    static <T> CompletionStage<T> runInBackground(Work<T> work) {
         CompletableFuture<T> done = new CompletableFuture<>();
         Daemons.named("cluster-change")
                 .newThread(() -> {

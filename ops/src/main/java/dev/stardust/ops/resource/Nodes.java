@@ -1,5 +1,6 @@
 package dev.stardust.ops.resource;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.vm.catalog.HostState;
@@ -180,7 +181,13 @@ public final class Nodes {
      *
      * @param raft host:port of its Raft server
      */
-    public record Newcomer(String host, String name, String raft) {}
+    public record Newcomer(
+            String host, String name, String raft, @JsonInclude(JsonInclude.Include.NON_NULL) Boolean encrypted) {
+        /** Describes a host that does not encrypt its data. */
+        public Newcomer(String host, String name, String raft) {
+            this(host, name, raft, null);
+        }
+    }
 
     /**
      * The Raft role that a joining node was given.

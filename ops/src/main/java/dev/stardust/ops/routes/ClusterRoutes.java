@@ -3,6 +3,7 @@ package dev.stardust.ops.routes;
 import dev.stardust.chunk.store.StoreStats;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.ring.RingSnapshot;
 import dev.stardust.cluster.security.keys.KeyEntries;
 import dev.stardust.ops.api.Routes;
@@ -75,6 +76,9 @@ final class ClusterRoutes {
             throw new ClusterException(ErrorCode.USAGE, "a joining node must send a valid host id and Raft address");
         }
         Member member = node.get();
+        if (!member.catalog().now().hosts().containsKey(host)) {
+            requireSameEncryption(member, newcomer);
+        }
         return new HostNames(member.catalog())
                 .reserve(newcomer.name() == null ? "" : newcomer.name(), host)
                 .thenCompose(reserved -> member.registry().addPeer(host, raft, () -> member.catalog()
@@ -82,6 +86,23 @@ final class ClusterRoutes {
                         .find(Kind.REMOVED, host)
                         .isPresent()))
                 .thenApply(role -> new Admitted(role.name().toLowerCase(Locale.ROOT)));
+    }
+
+    private static void requireSameEncryption(Member member, Newcomer newcomer) {
+        RegistryState state = member.registry().now();
+        if (!member.encryption().isOn() && !KeyEntries.isEncryptionStarted(state)) {
+            return;
+        }
+        if (!KeyEntries.isEncryptionOn(state)) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot join: only some hosts are encrypted. Finish 'stardust cluster encrypt' first");
+        }
+        if (!Boolean.TRUE.equals(newcomer.encrypted())) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot join an encrypted cluster: upgrade this node, and start it with --master-key-file");
+        }
     }
 
     private static CompletionStage<Picture> shown(Member member, boolean cutOff) {

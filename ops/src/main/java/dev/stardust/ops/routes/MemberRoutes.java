@@ -17,7 +17,7 @@ public final class MemberRoutes {
     public static void addTo(Routes routes, Settings settings, Supplier<Member> node) {
         new ClusterRoutes(node).addTo(routes);
         new HostRoutes(settings, node).addTo(routes);
-        UploadStore uploads = new UploadStore(DataLayout.uploads(settings.data()));
+        UploadStore uploads = new UploadStore(() -> DataLayout.uploads(settings.data()));
         new UploadRoutes(uploads, node).addTo(routes);
         ImageRoutes images = new ImageRoutes(settings, uploads, node);
         images.addTo(routes);

@@ -45,6 +45,7 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.function.Supplier;
@@ -60,7 +61,10 @@ final class RegistryRoutes {
     private final UploadStore uploads;
     private final Supplier<Member> node;
     private final ImageRoutes images;
-    private final LayerCache layers;
+
+    /** By directory, which changes when the host is encrypted. */
+    private final Map<Path, LayerCache> caches = new ConcurrentHashMap<>();
+
     private final HttpAccess web;
 
     /** A separate pool, so that a slow registry cannot delay the I/O that VMs wait for. */
@@ -75,7 +79,7 @@ final class RegistryRoutes {
         this.uploads = uploads;
         this.node = node;
         this.images = images;
-        layers = new LayerCache(DataLayout.layerCache(settings.data()));
+
         web = new HttpAccess(System.getenv(), settings.data());
     }
 
@@ -161,11 +165,11 @@ final class RegistryRoutes {
         }
         ImageRoutes.Stored stored;
         try {
-            image.fetch(layers, job::progress);
+            image.fetch(layers(), job::progress);
             BootRequest starts = boot == null ? BootRequest.AUTO : boot;
             stored = images.store(new ChunkedFileWriter(member), layout, reference.toString(), starts, picture, job);
         } finally {
-            layers.trim();
+            layers().trim();
         }
         return images.register(name, stored.of(reference.toString(), image.digest()));
     }
@@ -312,5 +316,9 @@ final class RegistryRoutes {
         if (!words.isEmpty()) {
             words.forEach(run.putArray(field)::add);
         }
+    }
+
+    private LayerCache layers() {
+        return caches.computeIfAbsent(DataLayout.layerCache(settings.data()), LayerCache::new);
     }
 }

@@ -1,9 +1,10 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.resource.Distribution;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.Distribution;
+import dev.stardust.ops.resource.Encryption;
 import dev.stardust.ops.resource.GuestGc;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Images;
@@ -28,6 +29,9 @@ final class RequestDescriptions {
             Map.entry(Clusters.SECURE, "switch the cluster to TLS"),
             Map.entry(Clusters.RECOVER, "recover the cluster state, or preview the recovery"),
             Map.entry(Clusters.RESET_KEY, "reset the cluster key"),
+            Map.entry(Encryption.ENCRYPT, "encrypt the cluster"),
+            Map.entry(Encryption.EXPORT, "export the cluster key"),
+            Map.entry(Encryption.ROTATE, "rotate the master keys"),
             Map.entry(Clusters.REJOIN, "rejoin the recovered cluster"),
             Map.entry(Deployments.DEPLOY, "deploy %s"),
             Map.entry(Deployments.APPLY, "deploy plan %s"),

@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -44,13 +45,15 @@ final class UploadStore {
     private static final int ID_DIGITS = 32;
     private static final int MAX_ANSWER_BYTES = 1 << 20;
 
-    private final Path folder;
+    /** Changes when the host is encrypted. */
+    private final Supplier<Path> folder;
+
     private final Map<String, Reservation> images = new HashMap<>();
 
     /** The upload that has reserved an image name, and the time of its last activity. */
     private record Reservation(String upload, long atMs) {}
 
-    UploadStore(Path folder) {
+    UploadStore(Supplier<Path> folder) {
         this.folder = folder;
         removeOldLater(); // Also covers the uploads of an earlier process.
     }
@@ -61,7 +64,7 @@ final class UploadStore {
                     try {
                         removeOld(RETENTION);
                     } catch (IOException e) {
-                        LOG.warn("cannot delete old uploads in {}: {}", folder, e.toString());
+                        LOG.warn("cannot delete old uploads in {}: {}", folder.get(), e.toString());
                     }
                 });
     }
@@ -74,11 +77,11 @@ final class UploadStore {
                     "cannot import a file of " + file.dataBytes() + " bytes: the size must be from 0 to "
                             + Units.bytes(Manifest.MAX_SIZE_BYTES));
         }
-        Files.createDirectories(folder);
+        Files.createDirectories(folder.get());
         removeOld(RETENTION);
         removeOldLater();
         String id = id(file);
-        Path place = folder.resolve(id);
+        Path place = folder.get().resolve(id);
         if (file.image() != null) {
             reserveImageName(file.image(), id);
         }
@@ -178,7 +181,7 @@ final class UploadStore {
     }
 
     private Path find(String upload) throws IOException {
-        Path place = folder.resolve(checked(upload));
+        Path place = folder.get().resolve(checked(upload));
         try (Stream<Path> files = Files.isDirectory(place) ? Files.list(place) : Stream.empty()) {
             return files.findFirst()
                     .orElseThrow(() -> new ClusterException(
@@ -196,15 +199,15 @@ final class UploadStore {
 
     /** Deletes an upload, if it exists. */
     synchronized void remove(String upload) throws IOException {
-        FileTree.delete(folder.resolve(checked(upload)));
+        FileTree.delete(folder.get().resolve(checked(upload)));
         images.values().removeIf(use -> use.upload().equals(upload));
     }
 
     /** Deletes an imported file if it was an upload. */
     void deleteIfUploaded(Path file) {
         try {
-            if (file.startsWith(folder)) {
-                remove(folder.relativize(file).getName(0).toString());
+            if (file.startsWith(folder.get())) {
+                remove(folder.get().relativize(file).getName(0).toString());
             }
         } catch (IOException e) {
             LOG.warn("cannot delete upload {} now; it will be deleted when it expires: {}", file, e.toString());
@@ -227,17 +230,17 @@ final class UploadStore {
     }
 
     private List<Path> directories() throws IOException {
-        try (Stream<Path> all = Files.isDirectory(folder) ? Files.list(folder) : Stream.empty()) {
+        try (Stream<Path> all = Files.isDirectory(folder.get()) ? Files.list(folder.get()) : Stream.empty()) {
             return all.toList();
         }
     }
 
     private void requireSpace(long bytes, String file) {
-        long missing = FreeSpaceReserve.missing(folder, bytes);
+        long missing = FreeSpaceReserve.missing(folder.get(), bytes);
         if (missing > 0) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "not enough space to upload " + file + ": the node's disk at " + folder + " needs "
+                    "not enough space to upload " + file + ": the node's disk at " + folder.get() + " needs "
                             + Units.bytes(missing)
                             + " more. Free some space there, or choose another node with --node");
         }

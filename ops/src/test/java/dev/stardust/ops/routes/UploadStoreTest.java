@@ -28,7 +28,7 @@ class UploadStoreTest {
 
     @BeforeEach
     void make() {
-        uploads = new UploadStore(dir.resolve("uploads"));
+        uploads = new UploadStore(() -> dir.resolve("uploads"));
     }
 
     private static Uploads.File file(String name, String mark, String image) {
@@ -46,7 +46,7 @@ class UploadStoreTest {
         State begun = uploads.begin(file("a.raw", "1", "a"));
         assertEquals(0, begun.offset());
         uploads.put(begun.upload(), 0, new byte[] {1, 2, 3});
-        UploadStore restarted = new UploadStore(dir.resolve("uploads"));
+        UploadStore restarted = new UploadStore(() -> dir.resolve("uploads"));
         assertEquals(new State(begun.upload(), 3, begun.path()), restarted.begin(file("a.raw", "1", "a")));
         assertEquals(0, restarted.begin(file("a.raw", "2", null)).offset(), "it was written to since");
         restarted.put(begun.upload(), 5, new byte[] {6});

@@ -29,7 +29,7 @@ final class VmRecords {
         if (record.state() == VmState.INCOMING) {
             Files.deleteIfExists(mark(record.name()));
         }
-        SealedJson.write(file(record.name()), VmRecord.KIND, VmRecord.VERSION, record);
+        SealedJson.writeSecret(file(record.name()), VmRecord.KIND, VmRecord.VERSION, record);
     }
 
     void markStarted(String vm) throws IOException {

@@ -1,5 +1,6 @@
 package dev.stardust.vm.disk;
 
+import dev.stardust.chunk.crypto.Keyring;
 import dev.stardust.chunk.memory.MemoryTierReader;
 import dev.stardust.chunk.store.SegmentReader;
 import dev.stardust.chunk.volume.DiskLayers;
@@ -111,6 +112,6 @@ public final class DiskOpener implements AutoCloseable {
     }
 
     private synchronized SegmentReader reader(UUID store) {
-        return readers.computeIfAbsent(store, id -> new SegmentReader(segments, id));
+        return readers.computeIfAbsent(store, id -> new SegmentReader(segments, id, () -> Keyring.of(segments)));
     }
 }

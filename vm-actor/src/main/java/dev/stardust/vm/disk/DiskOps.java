@@ -28,6 +28,9 @@ public final class DiskOps {
     /** Takes a {@link Commit}, and returns {@link Committed}. */
     public static final String DEDUP_COMMIT = "disk.dedup.commit";
 
+    /** Continues to encrypt the plain layers and outboxes of all disks, for a few seconds. */
+    public static final String ENCRYPT = "disks.encrypt";
+
     private DiskOps() {}
 
     /** Names the disk by its serial number, because hotplug changes the positions of disks. */

@@ -2,6 +2,7 @@ package dev.stardust.vm.disk;
 
 import dev.stardust.chunk.store.DiskFullException;
 import dev.stardust.chunk.volume.ChunksAwaitedException;
+import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.chunk.volume.Volume;
 import dev.stardust.hypervisor.virtio.blk.BackendFullException;
 import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
@@ -60,6 +61,14 @@ public final class VolumeBlockBackend implements BlockBackend {
     /** Blocks or unblocks flushes. They are blocked while an incoming migration is not yet committed. */
     public void holdFlushes(boolean on) {
         holdsFlushes = on;
+    }
+
+    /** Does one short step of encrypting a writable disk's files. Returns false if there was nothing to do. */
+    public boolean encryptSome() throws IOException {
+        if (outbox != null) {
+            outbox.handOverPlain();
+        }
+        return volume instanceof MachineDisk disk && disk.encryptSome();
     }
 
     public Volume volume() {

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import dev.stardust.chunk.volume.DiskDeduplication;
 import dev.stardust.chunk.volume.MachineDisk;
+import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.vm.disk.DiskOps;
 import dev.stardust.vm.disk.DiskOps.Layer;
 import dev.stardust.vm.disk.VolumeBlockBackend;
@@ -16,9 +17,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.LockSupport;
 
 /** Implements the {@link DiskOps} operations inside a worker. */
 final class DiskLayerOps {
+    private static final long ENCRYPT_NS = 3_000_000_000L;
+    private static final long ENCRYPT_REST_NS = 2_000_000;
+
     private DiskLayerOps() {}
 
     @FunctionalInterface
@@ -36,6 +41,8 @@ final class DiskLayerOps {
                 (args, vm, events) -> select(WorkerCodec.fromTree(args, DiskOps.Select.class), vm),
                 DiskOps.DEDUP_COMMIT,
                 (args, vm, events) -> commit(WorkerCodec.fromTree(args, DiskOps.Commit.class), vm),
+                DiskOps.ENCRYPT,
+                (args, vm, events) -> CompletableFuture.supplyAsync(() -> encrypt(vm)),
                 DiskOps.GROW,
                 one((disk, none) -> disk.grow()),
                 DiskOps.REBASE,
@@ -72,6 +79,22 @@ final class DiskLayerOps {
                 throw WorkerException.of("cannot deduplicate disk " + serial + " of VM " + vm.name(), e);
             }
         });
+    }
+
+    private static JsonNode encrypt(HostedMachine vm) {
+        long endNs = System.nanoTime() + ENCRYPT_NS;
+        try {
+            for (BlockBackend disk : vm.disks()) {
+                while (System.nanoTime() - endNs < 0
+                        && disk instanceof VolumeBlockBackend backend
+                        && backend.encryptSome()) {
+                    LockSupport.parkNanos(ENCRYPT_REST_NS); // Lets the guest use the disk.
+                }
+            }
+            return JsonNodeFactory.instance.objectNode();
+        } catch (IOException e) {
+            throw WorkerException.of("cannot encrypt the disks of VM " + vm.name(), e);
+        }
     }
 
     private static WorkerOp all(Work work) {

@@ -20,7 +20,7 @@ public record ChangeJournal(Path records) {
     private static final int VERSION = 1;
 
     void write(ResolvedSpec next) throws IOException {
-        SealedJson.write(file(next.name()), KIND, VERSION, next);
+        SealedJson.writeSecret(file(next.name()), KIND, VERSION, next);
     }
 
     /** Returns whether a change of the VM has started and not finished. */

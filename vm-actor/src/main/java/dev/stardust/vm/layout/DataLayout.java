@@ -1,5 +1,6 @@
 package dev.stardust.vm.layout;
 
+import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
@@ -30,6 +31,35 @@ public final class DataLayout {
     /** The cluster key. Its name includes the cluster's UUID, so that no other cluster uses or replaces it. */
     public static Path clusterKey(Path data, String cluster) {
         return data.resolve("keys").resolve(cluster + ".key");
+    }
+
+    /** Exists once the host is encrypted. It is created only while the node's components are stopped. */
+    public static Path encryptionMark(Path data) {
+        return data.resolve("encrypted");
+    }
+
+    public static boolean isEncrypted(Path data) {
+        return Files.exists(encryptionMark(data));
+    }
+
+    /** A link to a private directory in memory, which is laid out like a data directory. */
+    public static Path ram(Path data) {
+        return data.resolve("ram");
+    }
+
+    /** The root of all files that are mapped or read by other programs, and so cannot be encrypted. */
+    public static Path plainRoot(Path data) {
+        return isEncrypted(data) ? ram(data) : data;
+    }
+
+    /** Returns the place of a path below {@link #plainRoot} on a host without encryption. */
+    public static Path onDisk(Path data, Path path) {
+        return data.resolve(plainRoot(data).relativize(path));
+    }
+
+    /** The directory in memory of the worker with this directory. */
+    public static Path workerRam(Path worker) {
+        return workers(ram(worker.getParent().getParent())).resolve(worker.getFileName());
     }
 
     /** Locked by the running node. */
@@ -79,12 +109,12 @@ public final class DataLayout {
 
     /** Saved memory, assembled from chunks. */
     public static Path bases(Path data) {
-        return data.resolve("bases");
+        return plainRoot(data).resolve("bases");
     }
 
     /** Kernels and initrds, assembled from chunks. */
     public static Path bootFiles(Path data) {
-        return data.resolve(BOOT_FILES);
+        return plainRoot(data).resolve(BOOT_FILES);
     }
 
     /** Memory of migrated VMs, kept so that a later migration sends fewer pages. */
@@ -104,22 +134,22 @@ public final class DataLayout {
 
     /** Layers that were pulled from image registries. */
     public static Path layerCache(Path data) {
-        return data.resolve("layers");
+        return plainRoot(data).resolve("layers");
     }
 
     /** Files in transit to or from guests. */
     public static Path copies(Path data) {
-        return data.resolve("copies");
+        return plainRoot(data).resolve("copies");
     }
 
     /** Images in transit from clients. */
     public static Path uploads(Path data) {
-        return data.resolve("uploads");
+        return plainRoot(data).resolve("uploads");
     }
 
     /** Temporary files of the running node. */
     public static Path temporary(Path data) {
-        return data.resolve("tmp");
+        return plainRoot(data).resolve("tmp");
     }
 
     /** Sockets and other files of running processes. */
@@ -129,7 +159,7 @@ public final class DataLayout {
 
     /** Aeron's buffers, where they are not in shared memory. */
     public static Path aeron(Path data) {
-        return run(data).resolve("aeron");
+        return run(plainRoot(data)).resolve("aeron");
     }
 
     /** Files of the KVM probe. */

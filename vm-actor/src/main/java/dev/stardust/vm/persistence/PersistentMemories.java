@@ -289,8 +289,13 @@ public final class PersistentMemories implements AutoCloseable {
 
     /** Stores the save of a running VM's snapshot. */
     public StoredSave storeLinked(ResolvedSpec vm, Path snapshot, ChunkSink sink) throws IOException {
+        return storeLinked(vm, snapshot, snapshot, sink);
+    }
+
+    /** Stores a save whose {@link #link} is in another directory than the worker's export. */
+    public StoredSave storeLinked(ResolvedSpec vm, Path snapshot, Path links, ChunkSink sink) throws IOException {
         try (DataInputStream length = new DataInputStream(Files.newInputStream(snapshot.resolve(MemoryOps.EXPORT)))) {
-            return host.store(snapshot.resolve(SNAPSHOT_FILE), entry(vm), 0, length.readLong(), sink);
+            return host.store(links.resolve(SNAPSHOT_FILE), entry(vm), 0, length.readLong(), sink);
         }
     }
 

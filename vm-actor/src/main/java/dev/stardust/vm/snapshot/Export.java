@@ -7,6 +7,7 @@ import java.nio.file.Path;
 /**
  * The data that a worker wrote out while its guest was paused for a snapshot.
  *
+ * @param links the directory with hard links to the frozen layers; unlike {@code folder}, it is never in memory
  * @param layers see {@link BaseExport.Reply}
  */
-record Export(Path folder, MachineState state, int[] layers, long pausedUs) {}
+record Export(Path folder, Path links, MachineState state, int[] layers, long pausedUs) {}

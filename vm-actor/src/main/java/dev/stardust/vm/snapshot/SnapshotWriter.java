@@ -126,7 +126,7 @@ final class SnapshotWriter {
         sink.sync();
         StoredSave regions = vm.extras().persistentMemory() == null || (memory == null && !options.savesDisks())
                 ? null
-                : host.persistentMemories().orElseThrow().storeLinked(vm, export.folder(), sink);
+                : host.persistentMemories().orElseThrow().storeLinked(vm, export.folder(), export.links(), sink);
         ResolvedSpec now = host.assigned(vm).saved(made, volumes, memory, state).withRegions(regions);
         return new Snapshot(now, sink.storedBytes(), export.pausedUs(), copied == null ? null : copied.dataBytes());
     }
@@ -194,7 +194,7 @@ final class SnapshotWriter {
     }
 
     private ChunkId seal(Export export, int index, Keeping options, ChunkSink sink) throws IOException {
-        DiskLayers layers = HostDisks.layers(export.folder(), index);
+        DiskLayers layers = HostDisks.layers(export.links(), index);
         return options.savesDisks() ? sealer.seal(layers, sink) : sealer.fingerprint(layers);
     }
 

@@ -21,6 +21,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
@@ -81,7 +82,8 @@ public final class Snapshotter {
                 // QEMU syncs its disks when it pauses. Flushing first keeps the pause short.
                 .thenCompose(prepared -> FrozenDisks.flush(machine).exceptionally(ofOlderWorker -> null))
                 .thenCompose(flushed -> parent)
-                .thenCompose(loaded -> capture(vm, machine, hooks, options, precopyArguments(vm, id, loaded)));
+                .thenCompose(loaded ->
+                        capture(vm, machine, hooks, options, precopyArguments(folder(vm, machine), id, loaded)));
         CompletionStage<Snapshot> saved = export.thenCompose(files ->
                         files.layers() == null ? CompletableFuture.completedStage(files) : flushed(machine, files))
                 .thenApplyAsync(files -> store(vm, files, options, parent.join()), blocking)
@@ -93,9 +95,10 @@ public final class Snapshotter {
                 .whenCompleteAsync(
                         (all, failure) -> {
                             if (turn.isFirst()) {
-                                delete(folder(vm.name()));
+                                delete(folder(vm, machine));
                             }
-                            export.thenAccept(files -> delete(files.folder()));
+                            export.thenAccept(files ->
+                                    List.of(files.folder(), files.links()).forEach(Snapshotter::delete));
                             turn.release();
                         },
                         blocking);
@@ -111,9 +114,8 @@ public final class Snapshotter {
                         blocking);
     }
 
-    private Map<String, String> precopyArguments(ResolvedSpec vm, String id, Optional<ParentMemory> parent) {
-        Map<String, String> arguments =
-                new HashMap<>(Map.of("folder", folder(vm.name()).toString()));
+    private Map<String, String> precopyArguments(Path folder, String id, Optional<ParentMemory> parent) {
+        Map<String, String> arguments = new HashMap<>(Map.of("folder", folder.toString()));
         if (id != null) {
             arguments.put(BaseExport.ID, id);
         }
@@ -212,13 +214,14 @@ public final class Snapshotter {
 
     /** The guest is paused only while its worker writes out the remaining pages. */
     private CompletionStage<Export> export(ResolvedSpec vm, RemoteMachine machine, PauseHooks hooks, Keeping options) {
-        Path folder = folder(vm.name());
+        Path folder = folder(vm, machine);
         return SnapshotPause.take(machine, folder, DataLayout.segments(data), options, exportTimeout(vm))
                 .handle((taken, failure) -> hooks.afterResume().get().thenApply(told -> {
                     if (failure != null) {
                         throw new IllegalStateException("cannot save the VM's state: " + Causes.text(failure), failure);
                     }
-                    return new Export(folder, new MachineState(taken.state()), taken.layers(), taken.pausedUs());
+                    return new Export(
+                            folder, folder, new MachineState(taken.state()), taken.layers(), taken.pausedUs());
                 }))
                 .thenCompose(stage -> stage);
     }
@@ -237,21 +240,24 @@ public final class Snapshotter {
      */
     private CompletionStage<Export> moveOutOfVm(ResolvedSpec vm, RemoteMachine machine, Export export) {
         Path safe = DataLayout.temporary(data).resolve("kept-" + UUID.randomUUID());
+        Path links = DataLayout.onDisk(data, safe);
         try {
             Files.createDirectories(safe.getParent());
             Files.move(export.folder(), safe);
+            Files.createDirectories(links);
             if (vm.extras().persistentMemory() != null) {
-                host.persistentMemories().orElseThrow().link(vm, safe);
+                host.persistentMemories().orElseThrow().link(vm, links);
             }
             for (int i = 0; export.layers() != null && i < export.layers().length; i++) {
                 if (export.layers()[i] > 0) {
-                    disks.link(vm, i, export.layers()[i], safe);
+                    disks.link(vm, i, export.layers()[i], links);
                 }
             }
             return CompletableFuture.completedStage(
-                    new Export(safe, export.state(), export.layers(), export.pausedUs()));
+                    new Export(safe, links, export.state(), export.layers(), export.pausedUs()));
         } catch (IOException e) {
             delete(safe);
+            delete(links);
             CompletionStage<?> thawed = export.layers() == null
                     ? CompletableFuture.completedStage(null)
                     : FrozenDisks.thaw(vm.name(), machine, export.layers());
@@ -270,7 +276,9 @@ public final class Snapshotter {
         }
     }
 
-    private Path folder(String vm) {
-        return directories.of(vm).resolve("base");
+    private Path folder(ResolvedSpec vm, RemoteMachine machine) {
+        return DataLayout.isEncrypted(data)
+                ? DataLayout.workerRam(machine.workerFolder()).resolve("base-" + vm.name())
+                : directories.of(vm.name()).resolve("base");
     }
 }

@@ -8,6 +8,7 @@ import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.memory.DiskCache;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.chunk.volume.DeltaEncryption;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.DiskRebase;
 import dev.stardust.chunk.volume.ExtentMap;
@@ -151,7 +152,8 @@ public final class HostDisks {
         try (DirectoryStream<Path> files =
                 Files.newDirectoryStream(folder, serial(disk) + ".{delta,delta.*,extents.*}")) {
             for (Path each : files) {
-                Files.delete(each);
+                DeltaEncryption.cancel(each);
+                Files.deleteIfExists(each);
             }
         }
         Files.deleteIfExists(folder.resolve(serial(disk) + ".extents"));

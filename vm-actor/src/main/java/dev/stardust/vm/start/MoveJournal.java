@@ -26,7 +26,12 @@ record MoveJournal(Path directory) {
     record Entry(CreateMachine machine, String source, String target, String bootId) {}
 
     static MoveJournal of(Path data, String vm) {
-        return new MoveJournal(DataLayout.records(data).resolve(vm).resolve("move"));
+        MoveJournal onDisk =
+                new MoveJournal(DataLayout.records(data).resolve(vm).resolve("move"));
+        // A move that started before the host was encrypted finishes where it is.
+        return onDisk.exists() || !DataLayout.isEncrypted(data)
+                ? onDisk
+                : new MoveJournal(DataLayout.records(DataLayout.ram(data)).resolve(vm));
     }
 
     private Path file() {

@@ -248,7 +248,9 @@ public final class WorkerMove {
         }
 
         private Path directory(RemoteMachine machine) {
-            return machine.workerFolder().resolve("move-" + vm.name());
+            Path worker = machine.workerFolder();
+            return (journal.directory().startsWith(DataLayout.ram(data)) ? DataLayout.workerRam(worker) : worker)
+                    .resolve("move-" + vm.name());
         }
 
         @Override

@@ -32,6 +32,7 @@ final class Protocol {
     static final String DESTROY = "destroy";
     static final String SHUTDOWN = "shutdown";
     static final String FENCE = "fence";
+    static final String DATA_KEY = "dataKey";
 
     /** The event for a machine's phase change. Its body is a {@link MachineInfo}. */
     static final String MACHINE_EVENT = "machine";
@@ -79,6 +80,9 @@ final class Protocol {
             return new MachineStatus(phase, reason == null ? "" : reason, uptimeMs, exits);
         }
     }
+
+    /** Body of {@code dataKey}. */
+    record Key(byte[] secret) {}
 
     /** Body of {@code shutdown}. */
     record Shutdown(boolean force) {}

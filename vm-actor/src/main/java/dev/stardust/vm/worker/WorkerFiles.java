@@ -136,6 +136,14 @@ final class WorkerFiles {
         if (Files.isDirectory(shared)) {
             files.read(shared);
         }
+        if (Files.isDirectory(DataLayout.workerRam(folder))) {
+            // Also without encryption, because the rules of a running worker cannot change.
+            Path ram = DataLayout.ram(data);
+            files.read(made(DataLayout.bases(ram)))
+                    .read(made(DataLayout.bootFiles(ram)))
+                    .write(made(DataLayout.run(ram)))
+                    .write(DataLayout.workerRam(folder));
+        }
         if (use.qemu()) {
             QemuFiles.add(files);
             if (only == null || use.spare()) {

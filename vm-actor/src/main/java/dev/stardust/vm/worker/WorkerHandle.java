@@ -1,6 +1,7 @@
 package dev.stardust.vm.worker;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chunk.crypto.Keyring;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -38,6 +39,7 @@ final class WorkerHandle {
     private volatile boolean closed;
     private volatile int protocolVersion = Protocol.VERSION;
     private long retryMs = FIRST_RETRY_MS;
+    private CompletableFuture<?> keySent;
 
     WorkerHandle(Path folder, WorkerSettings settings, WorkersLoop loop, Observer observer, RunningWorker process) {
         this.folder = folder;
@@ -53,6 +55,11 @@ final class WorkerHandle {
 
     Path folder() {
         return folder;
+    }
+
+    /** Completes when the worker has confirmed the data key. */
+    CompletableFuture<?> keySent() {
+        return keySent != null ? keySent : CompletableFuture.failedFuture(unreachable());
     }
 
     RunningWorker process() {
@@ -142,6 +149,10 @@ final class WorkerHandle {
                 throw WorkerException.of(failure);
             }
             Protocol.HelloReply hello = WorkerCodec.fromTree(body, Protocol.HelloReply.class);
+            // The worker handles requests in order, so it has the key before any other request.
+            Keyring.of(folder)
+                    .ifPresent(key -> keySent = candidate.request(
+                            Protocol.DATA_KEY, new Protocol.Key(key.encoded()), settings.requestTimeout()));
             client = candidate;
             refusal = null;
             retryMs = FIRST_RETRY_MS;

@@ -1,6 +1,8 @@
 package dev.stardust.vm.worker;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chunk.crypto.DataKey;
+import dev.stardust.chunk.crypto.Keyring;
 import dev.stardust.hypervisor.libc.DeadManTimer;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
@@ -25,6 +27,7 @@ final class WorkerServer implements AutoCloseable {
     private static final int MAX_CONNECTIONS = 16;
 
     private final WorkerFile self;
+    private final Path data;
     private final String build = ProgramFiles.digest(System.getProperty("java.class.path"));
     private final ServerSocketChannel listener;
     private final MachineOps ops;
@@ -38,6 +41,7 @@ final class WorkerServer implements AutoCloseable {
     WorkerServer(Path workerDir, WorkerFile self, MachineFactory factory, Map<String, WorkerOp> extensions)
             throws IOException {
         this.self = self;
+        data = workerDir.resolve("../..");
         this.ops = new MachineOps(new MachineTable(workerDir), factory, extensions, this::emit);
         Path socket = workerDir.resolve(WorkerRuntime.SOCKET_NAME);
         Files.deleteIfExists(socket);
@@ -121,6 +125,12 @@ final class WorkerServer implements AutoCloseable {
                 throw new WorkerException(WorkerException.Code.BAD_REQUEST, "the first request must be hello");
             } else if (request.op().equals(Protocol.SHUTDOWN)) {
                 shutdown(connection, request);
+            } else if (request.op().equals(Protocol.DATA_KEY)) {
+                Keyring.add(
+                        data,
+                        new DataKey(WorkerCodec.fromTree(request.body(), Protocol.Key.class)
+                                .secret()));
+                reply(connection, request, WorkerCodec.emptyBody());
             } else if (request.op().equals(Protocol.FENCE) && timer != null) {
                 timer.set(WorkerCodec.fromTree(request.body(), Protocol.Fence.class)
                         .atNs());

@@ -2,6 +2,7 @@ package dev.stardust.vm.worker;
 
 import dev.stardust.hypervisor.libc.DeadManTimer;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
+import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -187,6 +188,14 @@ public final class Workers implements AutoCloseable {
                                 .toList(),
                         loop)
                 .thenApplyAsync(HostMemory::of);
+    }
+
+    /** Completes when all workers that may have a VM have the data key. Internal: not part of the supported API. */
+    public CompletionStage<Void> awaitDataKey() {
+        return call(() -> CompletableFuture.allOf(slots.values().stream()
+                .filter(slot -> slot.found && slot.load() > 0)
+                .map(slot -> slot.handle.keySent())
+                .toArray(CompletableFuture[]::new)));
     }
 
     /** Names of the VMs whose machines are on this host. */
@@ -421,6 +430,9 @@ public final class Workers implements AutoCloseable {
 
     private RunningWorker launch(Path folder, WorkerUse use) throws IOException {
         WorkerAccess.record(folder, use);
+        if (Files.isDirectory(DataLayout.ram(settings.workersDir().getParent()))) {
+            Files.createDirectories(DataLayout.workerRam(folder));
+        }
         try {
             return launcher.start(settings, folder, use);
         } catch (IOException e) {
@@ -511,6 +523,7 @@ public final class Workers implements AutoCloseable {
                         new MachineInfo(held.vm(), held.epoch(), "", Phase.FAILED, reason));
             }
             WorkerAccess.forget(folder);
+            FileTree.delete(DataLayout.workerRam(folder));
             FileTree.delete(folder);
         } catch (IOException e) {
             log.warn("cannot remove {}: {}", folder, e.getMessage());

@@ -1,17 +1,20 @@
 package dev.stardust.cluster.security.keys;
 
+import dev.stardust.cluster.registry.StateCipher;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
+import java.util.Arrays;
 import java.util.Base64;
 import java.util.HexFormat;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import javax.crypto.Cipher;
+import javax.crypto.Mac;
 import javax.crypto.spec.GCMParameterSpec;
 import javax.crypto.spec.SecretKeySpec;
 
@@ -21,6 +24,10 @@ final class ClusterKey {
     private static final int ID_BYTES = 16;
     private static final int NONCE_BYTES = 12;
     private static final int TAG_BITS = 128;
+
+    /** A version byte and a salt. */
+    private static final int STATE_HEAD_BYTES = 17;
+
     private static final String MAGIC = "stardust-cluster-key-1";
     private static final Pattern TEXT = Pattern.compile(MAGIC + " ([0-9a-f]{32}) ([0-9a-f]{64})\\s*");
 
@@ -45,6 +52,57 @@ final class ClusterKey {
 
     static ClusterKey generate() {
         return new ClusterKey(random(KEY_BYTES));
+    }
+
+    /** Returns the key that one line of a master key file stands for. */
+    static ClusterKey ofMaster(String line) {
+        return new ClusterKey(hmac(line.getBytes(StandardCharsets.UTF_8), "stardust master key"));
+    }
+
+    /** Returns an independent secret for a purpose. */
+    byte[] derive(String purpose) {
+        return hmac(secret, purpose);
+    }
+
+    private static byte[] hmac(byte[] key, String text) {
+        try {
+            Mac mac = Mac.getInstance("HmacSHA256");
+            mac.init(new SecretKeySpec(key, "HmacSHA256"));
+            return mac.doFinal(text.getBytes(StandardCharsets.UTF_8));
+        } catch (GeneralSecurityException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    /** Encrypts cluster state. Each message has its own key, so their number is not limited by GCM's nonces. */
+    byte[] encryptState(byte[] plain) {
+        byte[] head = random(STATE_HEAD_BYTES);
+        head[0] = StateCipher.VERSION;
+        byte[] message = Arrays.copyOf(head, STATE_HEAD_BYTES + plain.length + TAG_BITS / Byte.SIZE);
+        try {
+            stateCipher(Cipher.ENCRYPT_MODE, head).doFinal(plain, 0, plain.length, message, STATE_HEAD_BYTES);
+            return message;
+        } catch (GeneralSecurityException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    byte[] decryptState(byte[] message) throws IOException {
+        if (message.length < STATE_HEAD_BYTES + TAG_BITS / Byte.SIZE) {
+            throw new IOException("the encrypted cluster state is truncated");
+        }
+        try {
+            return stateCipher(Cipher.DECRYPT_MODE, message)
+                    .doFinal(message, STATE_HEAD_BYTES, message.length - STATE_HEAD_BYTES);
+        } catch (GeneralSecurityException e) {
+            throw new IOException(
+                    "cannot decrypt the cluster state: it is damaged, or needs another key than " + id, e);
+        }
+    }
+
+    private Cipher stateCipher(int mode, byte[] head) throws GeneralSecurityException {
+        return new ClusterKey(derive("state " + HexFormat.of().formatHex(head, 0, STATE_HEAD_BYTES)))
+                .cipher(mode, new byte[NONCE_BYTES], "");
     }
 
     /** Parses the result of {@link #encoded}. Empty if it is damaged. */

@@ -46,9 +46,18 @@ public final class ClusterKeyStore implements KeyWrapper, AutoCloseable {
      * @param hosts returns the ids of the live hosts that run a key store, including this host
      */
     public ClusterKeyStore(Registry registry, String self, Path file, Supplier<Set<String>> hosts) {
+        this(registry, self, new KeyFile(file), hosts);
+    }
+
+    /** Starts the key store of a host that may have a master key. */
+    public ClusterKeyStore(Registry registry, String self, HostKeys keys, Supplier<Set<String>> hosts) {
+        this(registry, self, keys.file, hosts);
+    }
+
+    private ClusterKeyStore(Registry registry, String self, KeyFile file, Supplier<Set<String>> hosts) {
         this.registry = registry;
         this.self = self;
-        this.file = new KeyFile(file);
+        this.file = file;
         this.hosts = hosts;
         distributor = new KeyDistributor(registry, self, this.file, hosts);
         watch = registry.watch(events -> {
@@ -82,6 +91,24 @@ public final class ClusterKeyStore implements KeyWrapper, AutoCloseable {
                     + ", which was reset or belongs to another cluster. Remove the VM or snapshot");
         }
         return obtain(id).unwrap(wrapped, context);
+    }
+
+    /** Returns the recovery key. Creates the cluster key if there is none. */
+    public byte[] export() throws IOException {
+        return obtain(create()).encoded();
+    }
+
+    /** Makes a recovery key the cluster key. Fails if the cluster has another key. */
+    public void adopt(byte[] recoveryKey) throws IOException {
+        ClusterKey key = HostKeys.parse(recoveryKey);
+        if (KeyEntries.id(await(registry.current())).isEmpty() && file.read().isEmpty()) {
+            file.write(key);
+        }
+        String id = create();
+        if (!id.equals(key.id())) {
+            throw new IOException("cannot use the recovery key " + key.id() + ": this cluster already has the key " + id
+                    + ". Only a new cluster can adopt a key");
+        }
     }
 
     /** Returns the id of the cluster key. A proposal is on disk before it is recorded, so a crash cannot lose the key. */

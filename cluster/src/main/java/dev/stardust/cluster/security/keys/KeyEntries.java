@@ -5,6 +5,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.StateCipher;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -18,6 +19,9 @@ import java.util.stream.Collectors;
 public final class KeyEntries {
     /** The entry with the id of the cluster key. It is also the prefix of the hosts' entries. */
     public static final String ID = "settings/cluster-key";
+
+    /** The entry with the id of the key that was saved as a recovery key. */
+    private static final String EXPORTED = ID + "-exported";
 
     /** The host has the key whose id follows. */
     static final String HOLDS = "holds ";
@@ -57,6 +61,12 @@ public final class KeyEntries {
      * @param names returns the name of the host with a given id
      */
     public static Change<String> reset(RegistryState state, UnaryOperator<String> names) {
+        if (isEncryptionStarted(state)) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot reset the cluster key: all data of this cluster is encrypted with it. To restore the"
+                            + " key on a host, start its node with --recovery-key-file");
+        }
         String id = id(state)
                 .orElseThrow(() -> new ClusterException(
                         ErrorCode.NOT_FOUND, "this cluster has no cluster key to reset: the first use creates one"));
@@ -73,6 +83,28 @@ public final class KeyEntries {
                         .toList(),
                 List.of(new Op.Delete(ID)),
                 id);
+    }
+
+    /** Returns whether the present cluster key was saved as a recovery key. */
+    public static boolean isExported(RegistryState state) {
+        return id(state).isPresent() && read(state, EXPORTED, "").equals(id(state));
+    }
+
+    public static Op exported(String id) {
+        return put(EXPORTED, id);
+    }
+
+    public static boolean isEncryptionStarted(RegistryState state) {
+        return state.get(StateCipher.ENTRY).isPresent();
+    }
+
+    /** Returns whether all hosts encrypt their new data. */
+    public static boolean isEncryptionOn(RegistryState state) {
+        return read(state, StateCipher.ENTRY, "on").isPresent();
+    }
+
+    public static Op encryption(boolean onAllHosts) {
+        return put(StateCipher.ENTRY, onAllHosts ? "on" : "started");
     }
 
     /** Returns the rest of an entry's text, if the text starts with {@code stage}. */

@@ -3,6 +3,9 @@ package dev.stardust.cluster.security.keys;
 import dev.stardust.cluster.registry.DurableFiles;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -10,22 +13,30 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** A host's copy of the cluster key. Nothing is cached, so a lost or restored file is noticed at the next use. */
 final class KeyFile {
     private static final Logger LOG = LoggerFactory.getLogger(KeyFile.class);
-    private static final int MAX_BYTES = 256;
+    private static final int MAX_BYTES = 512;
+    private static final String WRAPPED_MAGIC = "stardust-wrapped-key-1";
+    private static final Pattern WRAPPED = Pattern.compile(WRAPPED_MAGIC + " ([0-9a-f]{32}) (\\S+)\\s*");
     private static final Set<PosixFilePermission> OWNER_ONLY = PosixFilePermissions.fromString("rw-------");
 
     private final Path path;
 
     /** The id of a key that this process generated and that has never been in use, or null. */
     private String proposed;
+
+    /** The master keys that may have wrapped the file. The first wraps new files. */
+    private List<ClusterKey> masters = List.of();
 
     KeyFile(Path path) {
         this.path = path.toAbsolutePath();
@@ -39,12 +50,72 @@ final class KeyFile {
         return read().filter(key -> key.id().equals(id));
     }
 
-    private Optional<ClusterKey> read() {
-        try (InputStream in = Files.newInputStream(path)) {
-            return ClusterKey.parse(in.readNBytes(MAX_BYTES));
+    synchronized Optional<ClusterKey> read() {
+        String text = text();
+        Matcher wrapped = WRAPPED.matcher(text);
+        if (!wrapped.matches()) {
+            return ClusterKey.parse(text.getBytes(StandardCharsets.US_ASCII));
+        }
+        try {
+            for (ClusterKey master : masters) {
+                if (isWrappedBy(master)) {
+                    return ClusterKey.parse(master.unwrap(wrapped.group(2), WRAPPED_MAGIC));
+                }
+            }
+            return Optional.empty();
         } catch (IOException e) {
             return Optional.empty();
         }
+    }
+
+    private String text() {
+        try (InputStream in = Files.newInputStream(path)) {
+            return new String(in.readNBytes(MAX_BYTES), StandardCharsets.US_ASCII);
+        } catch (IOException e) {
+            return "";
+        }
+    }
+
+    private boolean isWrappedBy(ClusterKey master) {
+        return text().contains(" " + master.id() + ":");
+    }
+
+    /** Returns the id of the cluster key, if the file needs a master key that is not available. */
+    synchronized Optional<String> lockedId() {
+        Matcher wrapped = WRAPPED.matcher(text());
+        return wrapped.matches() && masters.stream().noneMatch(this::isWrappedBy)
+                ? Optional.of(wrapped.group(1))
+                : Optional.empty();
+    }
+
+    synchronized Optional<String> masterId() {
+        return masters.stream().findFirst().map(ClusterKey::id);
+    }
+
+    /** Changes the master keys, and wraps the file with the first if an old or a new one can read it. */
+    synchronized void useMasters(List<ClusterKey> next) throws IOException {
+        Optional<ClusterKey> before = read();
+        List<ClusterKey> previous = masters;
+        masters = next;
+        Optional<ClusterKey> key = before.or(this::read);
+        if (key.isEmpty() || isWrappedBy(next.get(0))) {
+            return;
+        }
+        try (FileChannel old = FileChannel.open(path, StandardOpenOption.WRITE)) {
+            store(key.get(), false);
+            // The freed block would otherwise keep the key in plain text, or under a retired master key.
+            old.write(ByteBuffer.allocate(MAX_BYTES));
+            old.force(false);
+        } finally {
+            masters = isWrappedBy(next.get(0)) ? next : previous;
+        }
+    }
+
+    private byte[] content(ClusterKey key) {
+        return masters.isEmpty()
+                ? key.encoded()
+                : (WRAPPED_MAGIC + " " + key.id() + " " + masters.get(0).wrap(key.encoded(), WRAPPED_MAGIC) + "\n")
+                        .getBytes(StandardCharsets.US_ASCII);
     }
 
     /** Explains why {@link #read(String)} returned nothing. */
@@ -54,6 +125,9 @@ final class KeyFile {
         }
         if (!Files.isReadable(path)) {
             return path + " is not readable by the node";
+        }
+        if (lockedId().isPresent()) {
+            return path + " is encrypted with " + (masters.isEmpty() ? "a" : "another") + " master key";
         }
         return path + (read().isPresent() ? " holds a different key" : " is damaged");
     }
@@ -72,12 +146,18 @@ final class KeyFile {
 
     /** Stores a key durably. The previous file is kept under another name, unless it is a proposal that lost. */
     synchronized void write(ClusterKey key) throws IOException {
+        store(
+                key,
+                Files.exists(path)
+                        && read().filter(old -> old.id().equals(proposed)).isEmpty());
+    }
+
+    private void store(ClusterKey key, boolean keepsPrevious) throws IOException {
         Path directory = Files.createDirectories(path.getParent());
         Path temporary = Files.createTempFile(directory, "key", ".tmp"); // Created with mode 0600.
         try {
-            Files.write(temporary, key.encoded(), StandardOpenOption.WRITE, StandardOpenOption.SYNC);
-            if (Files.exists(path)
-                    && read().filter(old -> old.id().equals(proposed)).isEmpty()) {
+            Files.write(temporary, content(key), StandardOpenOption.WRITE, StandardOpenOption.SYNC);
+            if (keepsPrevious) {
                 Path kept = path.resolveSibling(path.getFileName() + ".replaced-" + UUID.randomUUID());
                 LOG.warn("{}: renaming it to {}", problem(), kept.getFileName());
                 Files.move(path, kept);

@@ -1,0 +1,106 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.chunk.crypto.DataKey;
+import dev.stardust.chunk.crypto.Keyring;
+import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.cluster.security.keys.HostKeys;
+import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.ops.resource.Encryption;
+import dev.stardust.vm.actor.HostEncryption;
+import dev.stardust.vm.actor.PlainFiles;
+import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.worker.Workers;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Starts a node's part in encryption at rest, and reports its progress.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class EncryptionRuntime {
+    private static final Logger LOG = LoggerFactory.getLogger(EncryptionRuntime.class);
+
+    private final Member member;
+    private final HostKeys keys;
+    private final Path data;
+    private Workers workers;
+
+    /** Null on a host that is not encrypted. */
+    private HostEncryption conversion;
+
+    /** Must come before all components that use the data directory. */
+    EncryptionRuntime(Member member, HostKeys keys, Components components) throws IOException {
+        this.member = member;
+        this.keys = keys;
+        data = member.settings().data();
+        try {
+            if (!HostSystem.IS_LINUX) {
+                throw new IOException(HostSystem.needsLinux("shared memory"));
+            }
+            components.add(new RamDirectory(data)).create(Path.of("/dev/shm"));
+        } catch (IOException e) {
+            if (keys.isHostEncrypted()) {
+                throw new IOException("an encrypted host needs a writable /dev/shm: " + e, e);
+            }
+            LOG.debug("this host cannot be encrypted: {}", e.toString());
+        }
+        if (keys.isHostEncrypted()) {
+            Keyring.add(data, new DataKey(keys.dataKey()));
+            new PlainFiles(data).remove(member.identity().raftFolder(data));
+            if (!DataKey.hasNativeCiphers()) {
+                LOG.warn("libcrypto.so.3 is missing, so encrypted disks are slow: install OpenSSL 3");
+            }
+        } else {
+            Keyring.remove(data);
+        }
+    }
+
+    /** Gives an encrypted store its key. A plain store gets the key later, after the workers. */
+    static void unlock(ChunkStore store, Path data) throws IOException {
+        if (store.isEncrypted()) {
+            store.encryptWith(Keyring.of(data)
+                    .orElseThrow(() -> new IOException("the chunks are encrypted, but "
+                            + DataLayout.encryptionMark(data) + " is missing: copy it from another host")));
+        }
+    }
+
+    void start(Workers running, Components components) {
+        workers = running;
+        if (keys.isHostEncrypted()) {
+            conversion = components.add(HostEncryption.start(data, member.store(), workers));
+        }
+    }
+
+    /** Returns whether this host encrypts its new data. */
+    public boolean isOn() {
+        return conversion != null;
+    }
+
+    /** Examines this host's files. Blocks. */
+    public Encryption.HostProgress progress() throws IOException {
+        String name = member.settings().name();
+        String master = keys.masterId().orElse(null);
+        if (conversion == null) {
+            String obstacle = master == null
+                    ? MasterKeySource.MISSING
+                    : new PlainFiles(data).obstacle(workers.machines()).orElse(null);
+            return new Encryption.HostProgress(name, Encryption.OFF, master, null, null, null, obstacle);
+        }
+        boolean hasKey = member.store().key().isPresent();
+        long layers = conversion.plainBytes();
+        long chunks = member.store().plainBytes();
+        long bucket = 0; // BUCKET
+        boolean done = hasKey && layers == 0 && chunks == 0 && bucket == 0;
+        return new Encryption.HostProgress(
+                name,
+                done ? Encryption.ENCRYPTED : Encryption.CONVERTING,
+                master,
+                layers,
+                chunks,
+                bucket,
+                done ? null : conversion.problem().orElse(null));
+    }
+}

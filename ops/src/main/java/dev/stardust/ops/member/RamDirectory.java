@@ -1,0 +1,94 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.cluster.registry.DurableFiles;
+import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.worker.FileTree;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A node's private directory in {@code /dev/shm}, which holds the plain files of an encrypted host. Unlike the {@link
+ * SharedFolder}, it keeps its content while workers run, and each worker can reach only parts of it.
+ */
+final class RamDirectory implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(RamDirectory.class);
+    private static final String PREFIX = "stardust-ram-";
+
+    /** Names the data directory. The name differs from the shared folder's, whose cleanup must skip this directory. */
+    private static final String OWNER = "data-directory";
+
+    private final Path data;
+
+    RamDirectory(Path data) {
+        this.data = data;
+    }
+
+    /** Creates the directory in an in-memory file system, unless an earlier node process has left it. */
+    void create(Path memory) throws IOException {
+        removeOrphans(memory);
+        if (!exists()) {
+            Path directory = Files.createTempDirectory(memory, PREFIX);
+            Files.deleteIfExists(DataLayout.ram(data));
+            Files.createSymbolicLink(DataLayout.ram(data), directory);
+            DurableFiles.replace(directory.resolve(OWNER), data.toString().getBytes(StandardCharsets.UTF_8));
+        }
+    }
+
+    /** After a reboot, another user could have taken the name. A copied data directory has the link too. */
+    private boolean exists() throws IOException {
+        Path link = DataLayout.ram(data);
+        return Files.isSymbolicLink(link)
+                && Files.exists(link.resolve(OWNER))
+                && isOwn(Files.readSymbolicLink(link))
+                && Files.readString(link.resolve(OWNER)).equals(data.toString());
+    }
+
+    private static boolean isOwn(Path directory) throws IOException {
+        return Files.getOwner(directory, LinkOption.NOFOLLOW_LINKS).equals(Files.getOwner(Path.of("/proc/self")));
+    }
+
+    private static void removeOrphans(Path memory) throws IOException {
+        try (DirectoryStream<Path> directories = Files.newDirectoryStream(memory, PREFIX + "*")) {
+            for (Path directory : directories) {
+                try {
+                    if (isOwn(directory) && isOrphan(directory)) {
+                        FileTree.delete(directory);
+                    }
+                } catch (IOException | UncheckedIOException e) {
+                    LOG.debug("skipping the cleanup of {}: {}", directory, e.toString());
+                }
+            }
+        }
+    }
+
+    private static boolean isOrphan(Path directory) throws IOException {
+        Path link = DataLayout.ram(Path.of(Files.readString(directory.resolve(OWNER))));
+        return !Files.isSymbolicLink(link) || !Files.readSymbolicLink(link).equals(directory);
+    }
+
+    void remove() throws IOException {
+        if (exists()) {
+            FileTree.delete(Files.readSymbolicLink(DataLayout.ram(data)));
+            // An encrypted host keeps the dangling link, so that nothing creates a directory on disk in its place.
+            if (!DataLayout.isEncrypted(data)) {
+                Files.delete(DataLayout.ram(data));
+            }
+        }
+    }
+
+    /** Removes the directory, unless workers still run. */
+    @Override
+    public void close() throws IOException {
+        String[] workers = DataLayout.workers(data).toFile().list();
+        if (workers == null || workers.length == 0) {
+            remove();
+        }
+    }
+}
