@@ -25,12 +25,22 @@ final class BlockMap {
         changedPages = new DirtyBlocks(sequences.length);
     }
 
-    /** Writes an empty map into a new file, so that later no map page needs new space on a disk that may be full. */
+    /** Writes the first page of an empty map into a new file. The other pages are holes until they are used. */
     static void create(NativeFile file, long sizeBytes) throws IOException {
-        BlockMap map = new BlockMap(file, sizeBytes);
-        map.changedPages.addRange(0, map.sequences.length);
-        map.writeChanged(1, 0);
-        map.writeChanged(0, 1);
+        new BlockMap(file, sizeBytes).allocate(0);
+    }
+
+    /**
+     * Writes both copies of an unused page, so that a commit needs no new space on a disk that may be full. Only the
+     * first sector of an empty page is not zero, so a crash cannot tear it.
+     */
+    private void allocate(int p) throws IOException {
+        if (sequences[p] == 0) {
+            DeltaFormat.putMapPage(page.buffer(), p, 1, present.words());
+            file.write(DeltaFormat.mapPosition(p, 0), page.address(), DeltaFormat.PAGE_BYTES);
+            file.write(DeltaFormat.mapPosition(p, 1), page.address(), DeltaFormat.PAGE_BYTES);
+            sequences[p] = 1;
+        }
     }
 
     /**
@@ -45,7 +55,7 @@ final class BlockMap {
         for (int p = 0; p < map.sequences.length; p++) {
             long a = map.read(p, 0, map.page);
             long b = map.read(p, 1, second);
-            if (a == 0 && b == 0) {
+            if (a == 0 && b == 0 && !(p > 0 && isHole(map.page) && isHole(second))) {
                 throw new CorruptChunkException(
                         file.path() + " is damaged: both copies of map page " + p + " are invalid");
             }
@@ -63,7 +73,11 @@ final class BlockMap {
         return map;
     }
 
-    private long read(int p, int copy, NativeBuffer into) throws IOException {
+    private static boolean isHole(NativeBuffer page) {
+ return NativeBuffer.isZero(page.address(), DeltaFormat.PAGE_BYTES);
+}
+
+private long read(int p, int copy, NativeBuffer into) throws IOException {
         file.read(DeltaFormat.mapPosition(p, copy), into.address(), DeltaFormat.PAGE_BYTES);
         return DeltaFormat.mapSequence(into.buffer(), p);
     }
@@ -78,7 +92,10 @@ final class BlockMap {
     }
 
     /** Notes that blocks {@code from}..{@code to}-1 are written. */
-    void add(long from, long to) {
+    void add(long from, long to) throws IOException {
+        for (long p = from / DeltaFormat.PAGE_BLOCKS; p * DeltaFormat.PAGE_BLOCKS < to; p++) {
+            allocate((int) p);
+        }
         for (long b = from; b < to; b++) {
             if (!present.contains(b)) {
                 present.add(b);

@@ -181,10 +181,11 @@ public final class DeltaEncryption implements AutoCloseable {
 
     /** Replaces the plain file, and returns the new one, locked. The caller syncs the directory before any write. */
     NativeFile commit() throws IOException {
-        for (long at = DeltaFormat.PAGE_BYTES; at < start; at += BUFFER_BYTES) {
-            long n = Math.min(BUFFER_BYTES, start - at);
-            plain.read(at, buffer.address(), n);
-            copy.write(at, buffer.address(), n);
+        for (long at = DeltaFormat.PAGE_BYTES; at < start; at += DeltaFormat.PAGE_BYTES) {
+ plain.read(at, buffer.address(), DeltaFormat.PAGE_BYTES);
+ if (!NativeBuffer.isZero(buffer.address(), DeltaFormat.PAGE_BYTES)) {
+ copy.write(at, buffer.address(), DeltaFormat.PAGE_BYTES);
+ }
         }
         copy.sync();
         if (!copy.tryLock() || !ownsCopy()) {

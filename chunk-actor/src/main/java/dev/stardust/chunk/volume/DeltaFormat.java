@@ -28,6 +28,7 @@ import java.util.zip.CRC32C;
  * </pre>
  *
  * <p>Version 2 is encrypted. Its header has a {@link FileKey} at byte 64, and its data is {@link EncryptedData}.
+ * Version 3 is plain. In both, the map pages after the first are holes until they are used.
  */
 final class DeltaFormat {
     static final int BLOCK_BYTES = 4096;
@@ -38,6 +39,7 @@ final class DeltaFormat {
     private static final long MAGIC = 0x5641544C45444453L;
     private static final int VERSION = 1;
     private static final int ENCRYPTED_VERSION = 2;
+ private static final int SPARSE_VERSION = 3;
     private static final int KEY_AT = 64;
     private static final int MAP_MAGIC = 0x4D424453;
     private static final int HEADER_CRC_AT = 4092;
@@ -77,7 +79,8 @@ final class DeltaFormat {
         ByteBuffer b = page.buffer();
         long sizeBytes = header.sizeBytes();
         b.putLong(0, MAGIC);
-        b.putInt(8, header.key() == null ? VERSION : ENCRYPTED_VERSION);
+        int plainVersion = mapPages(sizeBytes) == 1 ? VERSION : SPARSE_VERSION;
+ b.putInt(8, header.key() == null ? plainVersion : ENCRYPTED_VERSION);
         b.putInt(12, BLOCK_BYTES);
         b.putLong(16, sizeBytes);
         b.putInt(24, mapPages(sizeBytes));
@@ -106,10 +109,8 @@ final class DeltaFormat {
         if (b.getInt(HEADER_CRC_AT) != crc(b, HEADER_CRC_AT)) {
             throw new CorruptChunkException(file + " is damaged: its header has a wrong checksum");
         }
-        boolean encrypted = b.getInt(8) != VERSION;
-        if (encrypted) {
-            UnsupportedVersionException.check(file, b.getInt(8), ENCRYPTED_VERSION);
-        }
+        UnsupportedVersionException.check(file, b.getInt(8), SPARSE_VERSION);
+ boolean encrypted = b.getInt(8) == ENCRYPTED_VERSION;
         long size = b.getLong(16);
         if (b.getInt(12) != BLOCK_BYTES
                 || size < 1

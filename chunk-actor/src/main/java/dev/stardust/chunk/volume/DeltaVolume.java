@@ -198,7 +198,7 @@ public final class DeltaVolume implements Volume {
         for (long at = offset; at < end; ) {
             long b = at / BLOCK_BYTES;
             boolean here = map.present().contains(b);
-            long next = here ? map.present().nextAbsent(b) : map.present().next(b);
+            long next = map.present().runEnd(b, DeltaFormat.blocks(end));
             int n = (int) (Math.min(end, next * BLOCK_BYTES) - at);
             if (here) {
                 data.read(at, address + (at - offset), n);
@@ -324,7 +324,7 @@ public final class DeltaVolume implements Volume {
         return map.present().contains(first) && map.present().nextAbsent(first) * BLOCK_BYTES >= offset + length;
     }
 
-    private void noteWritten(long offset, long length) {
+    private void noteWritten(long offset, long length) throws IOException {
         long first = offset / BLOCK_BYTES;
         long end = (offset + length - 1) / BLOCK_BYTES + 1;
         map.add(first, end);
@@ -373,13 +373,10 @@ public final class DeltaVolume implements Volume {
         for (BlockRange r : ranges) {
             map.remove(r.from(), r.to());
         }
-        try {
-            map.commit();
-        } catch (IOException e) {
-            failure = e;
-            throw e;
-        }
-        // Punch the holes only after the durable map no longer lists the blocks.
+        unsynced = true;
+        flush(); // Commits the first copies of the map pages.
+        unsynced = true;
+        flush(); // Syncs the second copies. Punch the holes only after neither copy lists the blocks.
         for (BlockRange r : ranges) {
             long at = r.from() * BLOCK_BYTES;
             zeroData(at, Math.min(r.to() * BLOCK_BYTES, sizeBytes) - at);
@@ -433,7 +430,9 @@ public final class DeltaVolume implements Volume {
 
     /** Marks blocks as written and discards all data. Afterwards only {@link #present} is meaningful. */
     synchronized void keepOnlyBlockMap(DirtyBlocks written) throws IOException {
-        written.forEach(b -> map.add(b, b + 1));
+        for (BlockRange range : written.ranges(0, written.size())) {
+ map.add(range.from(), range.to());
+}
         file.sync(); // Makes the previous commit's second copies durable before this commit overwrites the first
         // copies.
         map.commit();

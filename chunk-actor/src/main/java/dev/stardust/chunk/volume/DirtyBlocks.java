@@ -86,6 +86,11 @@ final class DirtyBlocks {
         return nextBit(from, -1L, blocks);
     }
 
+    /** Returns where the run of members, or of other numbers, that starts at {@code from} ends; at most {@code limit}. */
+    long runEnd(long from, long limit) {
+        return nextBit(from, contains(from) ? -1L : 0, limit);
+    }
+
     private long nextBit(long from, long flip, long limit) {
         if (from >= limit) {
             return limit;

@@ -11,37 +11,34 @@ import java.nio.file.Path;
  *
  * @param logicalBytes the data that a sparse copy of the disk would hold, as of its last flush
  * @param deltaBytes the space that its delta files take
+ * @param writtenBytes the guest's data in those files
  */
-public record DiskUsage(long logicalBytes, long deltaBytes) {
+public record DiskUsage(long logicalBytes, long deltaBytes, long writtenBytes) {
     /** Measures a disk without reading any of its chunks. */
     public static DiskUsage of(DiskLayers files, ChunkReader chunks) throws IOException {
         DirtyBlocks data = OverlaidVolume.blocks(ExtentMap.open(files.extents(files.ground())));
         long deltaBytes = 0;
+ long writtenBytes = 0;
         if (Files.exists(files.delta())) {
             try (MachineDisk disk = MachineDisk.open(files, MachineDisk.Ground.of(chunks), MachineDisk.Use.FROZEN)) {
                 DirtyBlocks written = disk.deltaBlocks();
                 data.addAll(disk.chunks().overlayBlocks());
                 data.removeAll(written);
-                data.addAll(DiskDeduplication.withData(disk, written));
+                DirtyBlocks stored = DiskDeduplication.withData(disk, written);
+ data.addAll(stored);
+ writtenBytes = stored.count() * DeltaFormat.BLOCK_BYTES;
             }
             for (int layer = 0; layer <= files.top(); layer++) {
                 deltaBytes += Files.exists(files.delta(layer)) ? allocatedBytes(files.delta(layer)) : 0;
             }
         }
-        return new DiskUsage(data.count() * DeltaFormat.BLOCK_BYTES, deltaBytes);
+        return new DiskUsage(data.count() * DeltaFormat.BLOCK_BYTES, deltaBytes, writtenBytes);
     }
 
     /** Returns the size of a file without its holes. */
     public static long allocatedBytes(Path path) throws IOException {
-        long bytes = 0;
-        try (NativeFile file = NativeFile.openRead(path)) {
-            long size = file.size();
-            for (long at = file.nextData(0); at < size; ) {
-                long end = Math.max(at + 1, Math.min(size, file.nextHole(at)));
-                bytes += end - at;
-                at = file.nextData(end);
-            }
-        }
-        return bytes;
-    }
+try (NativeFile file = NativeFile.openRead(path)) {
+ return file.dataBytes();
+}
+}
 }

@@ -70,7 +70,7 @@ final class UsageRoutes {
                         "volumes",
                         all.stream().mapToInt(HostUsage.Report::volumes).sum(),
                         all.stream().mapToLong(HostUsage.Report::volumeBytes).sum()),
-                type("snapshots", Kind.SNAPSHOTS, snapshot -> manifests(snapshot.spec())),
+                type("snapshots", Kind.SNAPSHOTS, snapshot -> manifests(snapshot.stored())),
                 type("volume snapshots", Kind.VOLUME_SNAPSHOTS, snapshot -> Stream.of(snapshot.content())),
                 type("bases", Kind.BASES, base -> manifests(base.disks(), base.memory())),
                 type("cached boots", Kind.BOOTS, boot -> manifests(boot.spec())));

@@ -181,7 +181,7 @@ public record SnapshotEntry(
     }
 
     /** Returns the spec without the ids whose content the snapshot does not store. */
-    ResolvedSpec stored() {
+    public ResolvedSpec stored() {
         return part == null
                 ? spec
                 : spec.saved(

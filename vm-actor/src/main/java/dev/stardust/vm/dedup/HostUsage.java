@@ -81,7 +81,7 @@ public final class HostUsage {
     }
 
     private long logicalBytes(BlockingTasks.Work<DiskLayers> disk) {
-        DiskUsage usage = read(() -> DiskUsage.of(disk.get(), chunks.tier()), new DiskUsage(0, 0));
+        DiskUsage usage = read(() -> DiskUsage.of(disk.get(), chunks.tier()), new DiskUsage(0, 0, 0));
         deltaBytes += usage.deltaBytes();
         return usage.logicalBytes();
     }

@@ -1,0 +1,27 @@
+package dev.stardust.vm.dedup;
+
+import org.junit.jupiter.api.Test;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+class GarbageBudgetTest {
+    private long collection;
+    private int requests;
+
+    @Test
+    void requestsOneCollectionAndIsExhaustedUntilItStarts() {
+        GarbageBudget budget = new GarbageBudget(() -> collection, () -> requests++, 100);
+        budget.report();
+        assertEquals(0, requests);
+        for (int round = 1; round <= 2; round++) {
+            budget.add(60);
+            budget.report();
+            assertFalse(budget.isExhausted());
+            budget.add(60);
+            budget.report();
+            assertTrue(budget.isExhausted());
+            assertEquals(round, requests);
+            collection++;
+        }
+    }
+}
