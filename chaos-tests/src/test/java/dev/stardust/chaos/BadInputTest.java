@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -227,6 +228,7 @@ class BadInputTest {
     }
 
     @Test
+    @Tag("soak")
     void aFullDiskFailsTheImportAndLeavesNoImage() throws IOException, InterruptedException {
         assertEquals("root", System.getProperty("user.name"), "this test mounts a small tmpfs: run it as root");
         Path small = Files.createDirectories(folder.resolve("small-disk"));

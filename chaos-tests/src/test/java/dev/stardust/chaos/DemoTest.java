@@ -343,6 +343,7 @@ class DemoTest {
 
     @Test
     @Order(6)
+    @Tag("soak")
     void aDemoThatIsInterruptedLeavesNothing() throws IOException, InterruptedException {
         cluster.close();
         Path gone = folder.resolve("interrupted");

@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -181,6 +182,7 @@ class DevicesTest {
 
     @Test
     @Order(5)
+    @Tag("soak")
     void vmWithExtraDevicesCannotBeSavedAsABase() throws IOException, InterruptedException {
         cli.run("run", "--name", "rich", "--rng", "--save-base", "warm", "--save-when", "ready")
                 .refused(REFUSED, "a base can have no devices other than disks");
@@ -189,6 +191,7 @@ class DevicesTest {
 
     @Test
     @Order(6)
+    @Tag("soak")
     void aRestartedNodeKeepsTheNetworkOfARunningVm() throws IOException {
         LocalCluster.killNode(member(0));
         nodes.start(member(0));

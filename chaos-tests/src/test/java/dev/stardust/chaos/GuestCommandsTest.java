@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -177,6 +178,7 @@ class GuestCommandsTest {
     }
 
     @Test
+    @Tag("soak")
     void aShellWithATerminalEndsWithItsPipedInputOrOnSigterm() throws Exception {
         cli.run("exec", "-it", "web", "sh").ok();
         Path script = Files.writeString(folder.resolve("script"), "test -t 0 && (exit 7)");

@@ -33,6 +33,26 @@ class HostRemovalTest {
     private LocalCluster nodes;
 
     @Test
+    void aVmSurvivesTheRemovalOfADeadHostAndOfItsOwn(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder) throws Exception {
+        try (TestCluster cluster = TestCluster.start(folder, 3, 19)) {
+            nodes = cluster.nodes();
+            Operator operator = new Operator(nodes, nodes.member("node-1"));
+            cluster.run("web", nodes.member("node-2"), 32, GUEST);
+            LocalCluster.killHost(nodes.member("node-3"));
+            operator.await("/cluster", "alive", "2");
+            operator.out("node rm node-3");
+            operator.out("drain node-2 --watch");
+            operator.at("node-2").out("node leave");
+            assertEquals("node-1\n", operator.out("node ls -q"));
+            assertEquals("running", operator.of("web", "state"));
+            cluster.run("new", operator.at(), 32, GUEST);
+            LocalCluster.await("the new guest has read its disk", LIMIT_MS, () -> GuestLog.read(operator.at().serialLog("new")).diskSha256().isPresent());
+            assertEquals(0, GuestLog.read(operator.at().serialLog("web")).last().orElseThrow().errors());
+        }
+    }
+
+    @Test
+    @Tag("soak")
     void dataAndVmsSurviveDrainLeaveAndRemovalOfHosts(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
             throws Exception {
         try (TestCluster cluster = TestCluster.start(folder, 1, 19)) {

@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import org.junit.jupiter.api.Test;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -58,6 +59,12 @@ class MigrationKillTest {
         }
     }
 
+    @Test
+    void vmSurvivesAKillOfTheSourceNode() throws IOException, InterruptedException {
+        vmHasOneOwnerOneGuestAndIntactDataAfterAKill(Victim.SOURCE, KillScope.NODE);
+    }
+
+    @Tag("soak")
     @ParameterizedTest(name = "{0} {1}")
     @CsvSource({"SOURCE, NODE", "TARGET, HOST"})
     void vmHasOneOwnerOneGuestAndIntactDataAfterAKill(Victim victim, KillScope extent)

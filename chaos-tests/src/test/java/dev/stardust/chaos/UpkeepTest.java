@@ -152,6 +152,7 @@ class UpkeepTest {
     }
 
     @Test
+    @Tag("soak")
     void migratingBackReusesCachedPagesAndKeepsMemoryIntact() throws Exception {
         operator.with(
                         "deploy",
@@ -255,6 +256,7 @@ class UpkeepTest {
     }
 
     @Test
+    @Tag("soak")
     void vmStoppedByADrainRestartsOnItsOwnOrAnotherHost() throws Exception {
         operator.out("run --name loyal --memory 32MiB --host node-3 --restart always --args rate_mibs=0");
         cluster.api().post("/nodes/node-3/labels", Map.of("labels", Map.of("ssd", "yes")));
@@ -338,6 +340,7 @@ class UpkeepTest {
     }
 
     @Test
+    @Tag("soak")
     void migrationIsCancelledWhenTheGuestExits() throws Exception {
         operator.with(
                         "deploy",

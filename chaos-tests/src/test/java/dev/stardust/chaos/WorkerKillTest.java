@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -100,6 +101,7 @@ class WorkerKillTest {
     }
 
     @Test
+    @Tag("soak")
     void restartedNodeAdoptsItsRunningVms() throws IOException, InterruptedException {
         cluster.run("lasting", host, 64, GUEST);
         List<RunningVcpu> before = RunningVcpu.of(cluster.nodes(), "lasting");

@@ -92,6 +92,7 @@ class GuestBootTest {
     }
 
     @Test
+    @Tag("soak")
     void agentBootsTheRootRunsTheWorkloadAndPowersOff() throws Exception {
         HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.createContext("/", exchange -> {

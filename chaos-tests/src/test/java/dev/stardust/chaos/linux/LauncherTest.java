@@ -150,6 +150,7 @@ class LauncherTest {
     }
 
     @Test
+    @Tag("soak")
     void aCommandRunsOnceIfTheResidentJvmIsStuck() throws Exception {
         long pid = residents().get(0).pid();
         assertRuns("kill -STOP " + pid + "; $it exec launched sh -c 'echo a >>/once'; kill -CONT " + pid, "", true);
@@ -179,6 +180,7 @@ class LauncherTest {
     }
 
     @Test
+    @Tag("soak")
     void theResidentJvmExitsAfterAnUpgradeAndWhenIdle() throws Exception {
         new ZipOutputStream(Files.newOutputStream(extraJar)).close();
         assertRuns("STARDUST_RESIDENT_IDLE_SECONDS=2 $it exec launched echo a", "a", true);

@@ -92,7 +92,17 @@ class LazyStartTest {
     }
 
     @Test
+    void linuxRespondsBeforeItsBundleIsRead() throws Exception {
+        startLazily(false);
+    }
+
+    @Test
+    @Tag("soak")
     void linuxRespondsBeforeItsBundleIsReadAndKeepsAllItsMemory() throws Exception {
+        startLazily(true);
+    }
+
+    private void startLazily(boolean moves) throws Exception {
         byte[] goods = new byte[24 << 20];
         new Random(18).nextBytes(goods);
         String sum = HexFormat.of().formatHex(MessageDigest.getInstance("MD5").digest(goods)) + "  -\n";
@@ -101,16 +111,16 @@ class LazyStartTest {
         pair.cli()
                 .fed(Files.write(folder.resolve("goods"), goods), "exec", "-i", "lazy", "sh", "-c", "cat >/run/goods")
                 .ok();
-        form(2);
-        byte[] bundle = packed("lazy");
+        form(moves ? 2 : 1);
+ byte[] bundle = packed("lazy");
 
         int heldAt = new String(bundle, StandardCharsets.ISO_8859_1)
                 .indexOf(new String(goods, 20 << 20, 32, StandardCharsets.ISO_8859_1));
         assertTrue(heldAt > 0);
         try (ThrottlingServer server = new ThrottlingServer(bundle, heldAt)) {
-            Future<Cli.Answer> run = beside.submit(() -> there("run", server.address(), "--host", "else-1"));
-            if (ArrivingRam.isPossible()) {
-                await("ready", "true");
+            Future<Cli.Answer> run = beside.submit(() -> there("run", server.address(), "--host", moves ? "else-1" : "else-0"));
+ if (ArrivingRam.isPossible()) {
+ await("ready", "true");
                 assertEquals(
                         "early\n", there("exec", "lazy", "echo", "early").ok().out());
                 Future<Cli.Answer> reading =
@@ -127,9 +137,11 @@ class LazyStartTest {
             }
             run.get().ok();
         }
-        there("clone", "lazy", "--name", "copy").ok();
+        if (moves) {
+there("clone", "lazy", "--name", "copy").ok();
         there("migrate", "lazy", "--to", "else-0").ok();
-        for (String vm : List.of("lazy", "copy")) {
+}
+        for (String vm : moves ? List.of("lazy", "copy") : List.of("lazy")) {
             assertEquals(
                     sum,
                     there("exec", vm, "sh", "-c", "md5sum </run/goods").ok().out(),

@@ -310,6 +310,7 @@ class PortableApiTest {
     }
 
     @Test
+    @Tag("soak")
     void exampleRunsWithOnlyTheClientJarAndJackson() {
         String classPath =
                 Cli.home().resolve("ops/target/stardust-client.jar") + ":" + jackson("core|databind|annotations");

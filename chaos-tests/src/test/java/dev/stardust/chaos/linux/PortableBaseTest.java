@@ -24,6 +24,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @Tag("linux-portable")
 @Timeout(240)
 @ExtendWith(PortableNodes.Pair.class)
+@Tag("soak")
 class PortableBaseTest {
     /** The host sets the guest's clock; the tolerance covers the duration of the command. */
     private static final long MAX_CLOCK_OFF_S = 5;
@@ -102,7 +103,6 @@ class PortableBaseTest {
 
     /** After the save, the VM's disk is backed by the base's chunks, and only its own host has its layers. */
     @Test
-    @Tag("soak")
     void savedVmKeepsItsFilesAfterRestartAndMigration() throws Exception {
         pair.run(
                         "-d",

@@ -56,6 +56,7 @@ class PortableDeployTest {
     }
 
     @Test
+    @Tag("soak")
     void equalVmsStayUntouchedAndChangedOnesKeepDiskAndVolumes() throws Exception {
         deploy(vm("web", "96MiB") + vm("old", "96MiB")).ok();
         pair.awaitReady("web");

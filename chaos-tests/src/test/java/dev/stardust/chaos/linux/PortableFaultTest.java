@@ -18,6 +18,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @Tag("linux-portable")
 @Timeout(240)
 @ExtendWith(PortableNodes.Pair.class)
+@Tag("soak")
 class PortableFaultTest {
     private static final int SOON_MS = 10_000;
 
@@ -52,7 +53,6 @@ class PortableFaultTest {
     }
 
     @Test
-    @Tag("soak")
     void killedQemuIsReportedAndItsVmCanRestart() throws Exception {
         startOnQemu("victim", pair.first());
         startOnQemu("bystander", pair.first());
@@ -88,7 +88,6 @@ class PortableFaultTest {
     }
 
     @Test
-    @Tag("soak")
     void killedNodeFindsItsGuestsRunningAfterARestart() throws Exception {
         Member host = pair.second();
         start("survivor", host);

@@ -58,6 +58,12 @@ class PortableFolderTest {
 
     @Test
     void sharedDirectoryIsInSyncAndTheGuestCannotLeaveIt() throws Exception {
+        shareAndCheck();
+        pair.remove("shared");
+    }
+
+    /** Leaves the VM running, and returns its host directory. */
+    private Path shareAndCheck() throws Exception {
         Path folder = Files.createDirectories(host.resolve("a folder, of mine"));
         Path secret = Files.writeString(host.resolve("secret"), "not for guests");
         Files.createSymbolicLink(folder.resolve("out"), secret);
@@ -98,6 +104,13 @@ class PortableFolderTest {
                 pair.vm("shared").path("volumes").path(0).path("folder").asText());
         pair.cli().run("migrate", "shared", "--to", pair.second().name()).refused(6, "mounts a host directory");
 
+        return folder;
+    }
+
+    @Test
+    @Tag("soak")
+    void sharedDirectorySurvivesRestartsAndIsLeftOutOfBundles() throws Exception {
+        Path folder = shareAndCheck();
         // The guest notices neither the node's death nor its restart.
         LocalCluster.killNode(pair.first());
         pair.nodes().start(pair.first());

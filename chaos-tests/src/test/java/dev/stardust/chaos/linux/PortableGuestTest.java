@@ -121,6 +121,7 @@ class PortableGuestTest {
     }
 
     @Test
+    @Tag("soak")
     void aSparseFileIsCopiedBothWaysAndStaysSparse() throws Exception {
         Path source = folder.resolve("source");
         byte[] part = new byte[PART_BYTES];

@@ -40,6 +40,7 @@ class PortableMemoryExamplesTest {
     }
 
     @Test
+    @Tag("soak")
     void memcachedAndTheCounterSurviveARebootFromInside(PortableNodes pair, @TempDir Path directory) throws Exception {
         MemcachedClient cache = new MemcachedClient(PortableNodes.freePort(), 2000);
         Path file = Files.writeString(directory.resolve("cache.yaml"), MemoryExamples.deployment(cache.port(), 48));

@@ -38,7 +38,17 @@ class ReadmeTest {
     private final Map<String, String> outputs = new LinkedHashMap<>();
 
     @Test
+    void firstVmWorksAsWritten() throws Exception {
+        followReadme(false);
+    }
+
+    @Test
+    @Tag("soak")
     void firstVmAndFirstClusterWorkAsWritten() throws Exception {
+        followReadme(true);
+    }
+
+    private void followReadme(boolean withCluster) throws Exception {
         // The shell has no network, so the packages that 'image build' downloads must be in the cache.
         CloudKernel.newest().download();
 
@@ -61,7 +71,8 @@ class ReadmeTest {
 
             checkRepeatedUpAndDoctor(shell);
 
-            for (String command : commands(readme, "A first cluster")) {
+            if (withCluster) {
+for (String command : commands(readme, "A first cluster")) {
                 type(shell, command);
             }
             String ps = outputOf("./stardust ps");
@@ -70,6 +81,7 @@ class ReadmeTest {
             assertTrue(runningOn(ps, "node-2").contains("app-1"), ps);
 
             type(shell, "! grep -qs 'Node[M]ain' /proc/[0-9]*/cmdline");
+}
             shell.send("exit\n");
             assertEquals(0, shell.await(TIMEOUT), shell::shown);
         }

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.offline;
 
+import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -104,6 +105,12 @@ class LocalVolumesTest {
 
     /** Compares each volume with a plain array after random operations. */
     @Property(tries = 25, seed = "1")
+    @net.jqwik.api.Tag("soak")
+    void manyVolumesHoldWhatWasWritten(@ForAll long seed) throws IOException {
+        volumesHoldWhatWasWritten(seed);
+    }
+
+    @Property(tries = 6, seed = "1")
     void volumesHoldWhatWasWritten(@ForAll long seed) throws IOException {
         Path folder = Files.createTempDirectory("volumes");
         try {
@@ -282,6 +289,7 @@ class LocalVolumesTest {
     }
 
     @Test
+    @Tag("soak")
     void writesDuringDeduplicationAreKept() throws Exception {
         volumes.create("v", 4L * MIB);
         byte[] expected = new byte[4 * MIB];

@@ -120,6 +120,7 @@ class RaftRegistryTest {
     }
 
     @Test
+    @Tag("soak")
     void aVoterWhoseDiskIsFullDuringAnElectionComesBackInALaterTerm() throws Exception {
         assertEquals("root", System.getProperty("user.name"), "this test mounts a small tmpfs: run it as root");
         Path small = Files.createDirectory(peers.folder("n2"));
@@ -153,6 +154,7 @@ class RaftRegistryTest {
     }
 
     @Test
+    @Tag("soak")
     void leaderWithStalledDiskStepsDown() throws Exception {
         peers.cluster(3);
         RaftRegistry stalled = peers.running.get(peers.leader());
@@ -192,6 +194,7 @@ class RaftRegistryTest {
     }
 
     @Test
+    @Tag("soak")
     void isolatedLeaderNoticesLossOfContact() throws Exception {
         peers.cluster(2);
         String leading = peers.leader();
@@ -389,6 +392,7 @@ class RaftRegistryTest {
     }
 
     @Test
+    @Tag("soak")
     void aPeerCatchesUpWithARegistryOf50Megabytes() throws Exception {
         int values = 800;
         peers = new TestPeers(dir.resolve("large"), values / 10, 60_000);
@@ -431,6 +435,7 @@ class RaftRegistryTest {
     }
 
     @Test
+    @Tag("soak")
     void aRestartedListenerIsPromotedAndElectsTheNextLeader() throws Exception {
         RaftRegistry one = peers.start(peers.first("n1").withMaxVoters(1));
         RaftRegistry joined = peers.start(peers.joining("n2"));
@@ -455,6 +460,7 @@ class RaftRegistryTest {
     }
 
     @Test
+    @Tag("soak")
     void aNewPeerAtTheAddressOfADeadOneDoesNotAnswerForIt() throws Exception {
         RaftRegistry one = peers.cluster(1).get(0);
         get(one.commit(TestPeers.put("k", "x")));
@@ -464,6 +470,7 @@ class RaftRegistryTest {
     }
 
     @Test
+    @Tag("soak")
     void joinOfDeadPeerFailsUnderLoadAndListenersKeepFollowing() throws Exception {
         RaftRegistry one = peers.start(peers.first("n1").withMaxVoters(1));
         RaftRegistry listener = peers.start(peers.joining("n2"));
@@ -500,6 +507,7 @@ class RaftRegistryTest {
     }
 
     @Test
+    @Tag("soak")
     void peerWithCompleteLogIsAddedToIdleCluster() throws Exception {
         RaftRegistry one = peers.cluster(1).get(0);
         get(one.commit(TestPeers.put("k", "x")));
@@ -535,6 +543,7 @@ class RaftRegistryTest {
     }
 
     @Test
+    @Tag("soak")
     void aServerThatClosedItselfIsStartedAgain() throws Exception {
         List<RaftRegistry> all = peers.cluster(1);
         RaftRegistry one = all.get(0);
@@ -617,6 +626,7 @@ class RaftRegistryTest {
     }
 
     @Test
+    @Tag("soak")
     void commitsManyTransactionsConcurrently() throws Exception {
         List<RaftRegistry> all = peers.cluster(3);
         List<CompletionStage<TxnResult>> writes = IntStream.range(0, 300)

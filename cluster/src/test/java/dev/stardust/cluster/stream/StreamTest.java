@@ -1,5 +1,6 @@
 package dev.stardust.cluster.stream;
 
+import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -442,6 +443,7 @@ class StreamTest {
     }
 
     @Test
+    @Tag("soak")
     void senderKilledBetweenFramesIsAnErrorForTheReceiver() throws Exception {
         try (StreamReceiver receiver = b.openReceiver()) {
             Process child = child(receiver.session(), 100);

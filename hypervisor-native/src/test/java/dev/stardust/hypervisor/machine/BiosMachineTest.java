@@ -96,6 +96,7 @@ class BiosMachineTest {
     }
 
     @Test
+    @Tag("soak")
     void consoleInputReachesBios() throws Exception {
         Path socket = dir.resolve("console");
         start(SEABIOS, driveWith("typed"), socket);

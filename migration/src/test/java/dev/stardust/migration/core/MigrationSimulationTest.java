@@ -1,5 +1,6 @@
 package dev.stardust.migration.core;
 
+import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -48,6 +49,7 @@ final class MigrationSimulationTest {
 
     @ParameterizedTest
     @EnumSource(value = Mutant.class, mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    @Tag("soak")
     void simulationDetectsEveryMutant(Mutant mutant) {
         for (long seed = 0; seed < SEEDS; seed++) {
             try {

@@ -1,5 +1,6 @@
 package dev.stardust.migration.worker;
 
+import org.junit.jupiter.api.Tag;
 import static dev.stardust.migration.worker.TestHost.LIMIT_S;
 import static dev.stardust.migration.worker.TestHost.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -86,6 +87,7 @@ class QemuMigrationTest {
     }
 
     @Test
+    @Tag("soak")
     void aCloneMovesThereAndBackAndSendsOnlyWhatDiffersFromItsBase() throws Exception {
         Saved first = savedOnceReady();
         Guest clone = left.createQemu(null, MEMORY_MIB, first.base());
@@ -97,6 +99,7 @@ class QemuMigrationTest {
     }
 
     @Test
+    @Tag("soak")
     void cloneSavedAsBaseCanBeClonedAgain() throws Exception {
         Saved first = savedOnceReady();
         MachineState state = first.state();

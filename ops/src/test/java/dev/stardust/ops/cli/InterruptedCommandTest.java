@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -72,6 +73,7 @@ class InterruptedCommandTest {
     }
 
     @Test
+    @Tag("soak")
     void imageBuildStopsItsToolsAndRemovesItsWorkDirectories() throws Exception {
         Path tool = Files.writeString(
                 dir.resolve("mmdebstrap"),

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -164,6 +165,7 @@ final class VolumeServingTest {
 
     /** Uses a child process, because the test sends a signal. */
     @Test
+    @Tag("soak")
     void aSignalEndsServingAndKeepsWhatWasWritten() throws Exception {
         Process process = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),

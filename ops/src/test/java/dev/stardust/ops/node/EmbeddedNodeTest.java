@@ -1,5 +1,6 @@
 package dev.stardust.ops.node;
 
+import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -156,6 +157,7 @@ class EmbeddedNodeTest {
 
     @Test
     @Order(1)
+    @Tag("soak")
     void theLeaderRemovesTheVoteOfAJoinThatIsNeverCompleted() throws Exception {
         String api = interruptJoinAsVoter("lost");
         write(new Op.LeaseEnd("joining-lost-1", "expired"));
@@ -172,6 +174,7 @@ class EmbeddedNodeTest {
 
     @Test
     @Order(1)
+    @Tag("soak")
     void aNodeWhoseJoinWasRefusedCanCreateItsOwnCluster() throws Exception {
         try (EmbeddedNode namesake = start("two", folder.resolve("namesake"), "--hypervisor", "qemu")) {
             String why = refusal(namesake.join(one));

@@ -1,5 +1,6 @@
 package dev.stardust.ops.node;
 
+import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -26,6 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests a host with more VMs than fit in one message between nodes. */
+@Tag("soak")
 class ManyVmsTest {
     private static final int VMS = 1_000;
     private static final int LIMIT_S = 120;

@@ -205,6 +205,7 @@ class HostNetworkTest {
     }
 
     @Test
+    @Tag("soak")
     void busyLoopbackPortFailsOnlyIfExplicitlyRequested() throws Exception {
         HostNetwork network = network();
         try (ServerSocket other = host.call(() -> new ServerSocket(8080, 1, InetAddress.getLoopbackAddress()))) {

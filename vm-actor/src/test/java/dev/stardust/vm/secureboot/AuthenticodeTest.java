@@ -1,5 +1,6 @@
 package dev.stardust.vm.secureboot;
 
+import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -72,6 +73,7 @@ class AuthenticodeTest {
     }
 
     @Test
+    @Tag("soak")
     void everyByteButTheChecksumIsCovered() throws IOException {
         for (int at = 0; at < unsigned.length; at++) {
             byte[] altered = signed.clone();

@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -176,6 +177,7 @@ class QemuWorkerTest {
     }
 
     @Test
+    @Tag("soak")
     void qemusShareAWorkerAndFailIndependently() throws Exception {
         RemoteMachine dies = await(workers.start(spec("dies", kernel, null), false));
         RemoteMachine lives = await(workers.start(spec("lives", kernel, null), false));
