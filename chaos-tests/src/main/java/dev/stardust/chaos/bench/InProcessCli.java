@@ -12,9 +12,9 @@ import java.util.HashMap;
 import java.util.Map;
 
 /** Runs commands against a node from this JVM, so that their times include no JVM start. */
-record InProcessCli(LocalCluster cluster, LocalCluster.Member node) {
+public record InProcessCli(LocalCluster cluster, LocalCluster.Member node) {
     /** Returns the output, or throws if the command fails. */
-    String run(String... arguments) {
+    public String run(String... arguments) {
         Map<String, String> environment = new HashMap<>(System.getenv());
         environment.put("STARDUST_NODE", node.address() + ":" + node.portBase());
         environment.put("STARDUST_TOKEN_FILE", cluster.tokenFile().toString());

@@ -1,5 +1,7 @@
 package dev.stardust.chaos.linux;
 
+import dev.stardust.chunk.volume.Headroom;
+import dev.stardust.chaos.Operator;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -201,5 +203,35 @@ class DiskFullTest {
         assertEquals(List.of(), log.complaints());
         assertEquals(0, log.last().orElseThrow().errors());
         cli.run("rm", "--force", "moves").ok();
+    }
+
+    @Test
+    void deduplicationWaitsForSpaceAndDiscardStillFreesChunks() throws Exception {
+        Operator operator = new Operator(nodes, other);
+        operator.out("image build busybox --name trimmed");
+        operator.out("run -d --name trimmed --host " + small.name() + " --memory 128MiB trimmed sleep 100000");
+        operator.out("cluster set dedup-after 1");
+        shell("trimmed", "mkdir /data && " + write("old"));
+        LocalCluster.await("the first file is deduplicated", LIMIT_MS, () -> usage("writableBytes") < 2 << 20);
+        operator.out("cluster set dedup off");
+        String sum = shell("trimmed", write("new") + " && rm /data/old && sync && fstrim /");
+        operator.out("prune");
+        long stored = usage("chunkBytes");
+        long left = Headroom.of(disk.toFile().getTotalSpace()) - (1 << 20);
+        run("fallocate", "-l", Long.toString(disk.toFile().getUsableSpace() - left), ballast.toString());
+        operator.out("cluster set dedup on");
+        operator.out("cluster set collect-after 1");
+        LocalCluster.await("the discarded chunks are freed", LIMIT_MS, () -> usage("chunkBytes") < stored - (4 << 20));
+        assertTrue(usage("writableBytes") > 8 << 20, "a full host takes no new chunks");
+        makeRoom();
+        LocalCluster.await("the second file is deduplicated", LIMIT_MS, () -> usage("writableBytes") < 2 << 20);
+        assertEquals(sum, shell("trimmed", "echo 3 >/proc/sys/vm/drop_caches; sha256sum /data/new"));
+        for (String command : List.of("rm --force trimmed", "cluster set dedup-after 60", "cluster set collect-after 1200")) {
+            operator.out(command);
+        }
+    }
+
+    private static long usage(String field) {
+        return nodes.client(other).get("/usage").at("/hosts/1/" + field).asLong();
     }
 }

@@ -81,6 +81,9 @@ public final class StoreCommand implements Callable<Integer> {
                     "Build N Debian images with different packages in the part 'mixed', at most 100 (default: 100).")
     private int bases;
 
+    @Option(names = "--vms", paramLabel = "N", defaultValue = "200", description = "Run N VMs in the part 'metadata' (default: 200).")
+    private int vms;
+
     /** A part of the benchmark, which adds its results to the report. */
     @FunctionalInterface
     private interface Part {
@@ -104,6 +107,10 @@ public final class StoreCommand implements Callable<Integer> {
         all.put("index", (folder, report) -> new IndexPart(folder, chunks).addTo(report));
         all.put("files", (folder, report) -> new FilesPart(folder, files).addTo(report));
         all.put("density", (folder, report) -> new DensityPart(folder, images().get(1), clones).addTo(report));
+        all.put("dedup", SameWritesPart::run);
+        all.put("metadata", (folder, report) -> new MetadataPart(folder, vms).addTo(report));
+        all.put("guest-io", (folder, report) -> new GuestIoPart(folder, rounds).addTo(report));
+        all.put("scale", ScalePart::run);
         all.put("mixed", (folder, report) -> new MixedPart(folder, cache(), bases).addTo(report));
         all.put("tools", this::compareTools);
         return all;

@@ -1,0 +1,45 @@
+package dev.stardust.chaos.bench.store;
+
+import java.io.IOException;
+import dev.stardust.chaos.bench.InProcessCli;
+import dev.stardust.ops.demo.LocalCluster;
+import java.nio.file.Path;
+import dev.stardust.chaos.Teardown;
+/** A cluster of one node that runs Linux guests for a benchmark. */
+record GuestNode(LocalCluster cluster, LocalCluster.Member member) {
+    static final int TIMEOUT_MS = 300_000;
+
+    static GuestNode start(Path folder, Teardown teardown) throws IOException {
+        LocalCluster cluster = teardown.add(new LocalCluster(folder));
+        GuestNode node = new GuestNode(cluster, cluster.add(1, LocalCluster.freePortBase(1)));
+        cluster.form(TIMEOUT_MS);
+        return node;
+    }
+
+    /** Runs a command whose arguments contain no spaces. */
+    String cli(String line) {
+        return new InProcessCli(cluster, member).run(line.split(" "));
+    }
+
+    String shell(String vm, String script) {
+        return new InProcessCli(cluster, member).run("exec", vm, "sh", "-ec", script);
+    }
+
+    /** Returns a field of the host in {@code stardust df}. */
+    long usage(String field) {
+        return cluster.client(member).get("/usage").at("/hosts/0/" + field).asLong();
+    }
+
+    /** Returns the space of directories of the node, as {@code du} reports it. */
+    long bytes(String... directories) throws IOException {
+        long bytes = 0;
+        for (String directory : directories) {
+            bytes += DiskUse.bytes(member.data().resolve(directory));
+        }
+        return bytes;
+    }
+
+    void awaitWritableBelow(long bytes) {
+        LocalCluster.await("the writes are deduplicated", TIMEOUT_MS, () -> usage("writableBytes") < bytes);
+    }
+}
