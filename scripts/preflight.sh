@@ -175,6 +175,7 @@ missing_packages() { # purpose
       [ -x /usr/bin/node ] || wanted+=(nodejs)
       [ -x /usr/bin/python3 ] || wanted+=(python3)
       command -v skopeo >/dev/null || wanted+=(skopeo)
+      command -v nginx >/dev/null || [ -x /usr/sbin/nginx ] || wanted+=(nginx-light)
       command -v tcpdump >/dev/null || wanted+=(tcpdump)
       ;;
   esac
@@ -207,6 +208,9 @@ missing_packages() { # purpose
       command -v borg >/dev/null || wanted+=(borgbackup)
       command -v restic >/dev/null || wanted+=(restic)
       command -v casync >/dev/null || wanted+=(casync)
+      command -v skopeo >/dev/null || wanted+=(skopeo)
+      command -v docker-registry >/dev/null || wanted+=(docker-registry)
+      command -v nginx >/dev/null || [ -x /usr/sbin/nginx ] || wanted+=(nginx-light)
       command -v mksquashfs >/dev/null || wanted+=(squashfs-tools)
       command -v zstd >/dev/null || wanted+=(zstd)
       command -v ssh >/dev/null || wanted+=(openssh-client)

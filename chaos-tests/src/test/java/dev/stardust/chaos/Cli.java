@@ -53,6 +53,13 @@ public final class Cli {
                 nodes.tokenFile().toString()));
     }
 
+    /** Returns a CLI with more environment variables. */
+    public Cli withVariables(Map<String, String> more) {
+        Map<String, String> all = new HashMap<>(environment);
+        all.putAll(more);
+        return new Cli(all);
+    }
+
     /** Returns the variables that are added to this process's environment. */
     public Map<String, String> environment() {
         return environment;

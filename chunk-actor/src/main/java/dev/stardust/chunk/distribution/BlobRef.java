@@ -1,9 +1,10 @@
 package dev.stardust.chunk.distribution;
 
-import dev.stardust.chunk.chunk.Blake3;
-import dev.stardust.chunk.chunk.ChunkId;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.chunk.chunk.ChunkId;
+
 /** A reference to the file {@code blobs/HASH}, where HASH is the BLAKE3 hash of the file. */
 public record BlobRef(ChunkId hash, int sizeBytes) {
     static BlobRef of(byte[] content) {

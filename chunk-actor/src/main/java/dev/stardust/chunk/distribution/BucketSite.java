@@ -1,10 +1,11 @@
 package dev.stardust.chunk.distribution;
 
 import dev.stardust.chunk.s3.Bucket;
-import java.nio.ByteBuffer;
-import java.io.IOException;
-import java.util.Optional;
 import dev.stardust.vm.catalog.SnapshotEntry.Part;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.Optional;
+
 /** A site below a prefix of an S3-compatible bucket. */
 record BucketSite(Bucket bucket) implements Site {
     @Override

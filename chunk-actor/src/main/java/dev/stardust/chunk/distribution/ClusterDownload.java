@@ -1,23 +1,24 @@
 package dev.stardust.chunk.distribution;
 
-import java.nio.ByteBuffer;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.ring.Supply;
 import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.cluster.protocol.Daemons;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 import java.util.Collection;
+import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import dev.stardust.cluster.protocol.Daemons;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.io.IOException;
-import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import dev.stardust.chunk.manifest.Progress;
-import java.util.Set;
-import dev.stardust.chunk.ring.Supply;
-import java.io.UncheckedIOException;
+
 /** Loads a published image into the cluster. While it is offered, chunks that any host asks for are loaded at once. */
 public final class ClusterDownload implements Supply, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterDownload.class);
@@ -32,8 +33,6 @@ public final class ClusterDownload implements Supply, AutoCloseable {
     private final ExecutorService lookup = Executors.newSingleThreadExecutor(Daemons.named("image-lookup"));
 
     private final ExecutorService demand = Executors.newFixedThreadPool(DEMAND_THREADS, Daemons.named("image-demand"));
-    
-    
 
     public ClusterDownload(Download download, ChunkNode node) {
         this.download = download;
@@ -78,7 +77,8 @@ public final class ClusterDownload implements Supply, AutoCloseable {
     }
 
     /** Like {@link #load(List)}, for an image that no VM uses yet. */
-    public static void load(Download download, ChunkNode node, List<ChunkId> ids, Progress progress) throws IOException {
+    public static void load(Download download, ChunkNode node, List<ChunkId> ids, Progress progress)
+            throws IOException {
         ChunkTier tier = node.tier();
         if (hasPeers(node) || node.remote().isPresent()) {
             probe(tier, download.missing(ids));

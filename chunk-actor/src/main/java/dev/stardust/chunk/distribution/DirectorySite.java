@@ -1,16 +1,17 @@
 package dev.stardust.chunk.distribution;
 
+import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.vm.catalog.SnapshotEntry.Part;
+import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
-import java.io.IOException;
-import dev.stardust.chunk.store.NativeFile;
-import java.util.Optional;
-import dev.stardust.vm.catalog.SnapshotEntry.Part;
 import java.nio.file.Path;
-import java.io.RandomAccessFile;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.util.Optional;
 import java.util.UUID;
+
 /** A site in a local directory. Each write is atomic and durable, so a web server can serve it during a push. */
 public record DirectorySite(Path directory) implements Site {
     @Override
@@ -57,8 +58,10 @@ public record DirectorySite(Path directory) implements Site {
             }
             NativeFile.syncDirectory(file.getParent());
         } catch (IOException e) {
-            throw new DistributionException("cannot write to " + directory + " (" + e.getMessage()
-                    + "): check that it is a writable directory with free space", e);
+            throw new DistributionException(
+                    "cannot write to " + directory + " (" + e.getMessage()
+                            + "): check that it is a writable directory with free space",
+                    e);
         }
     }
 

@@ -1,21 +1,22 @@
 package dev.stardust.chunk.distribution;
 
-import dev.stardust.chunk.chunk.ChunkId;
-import java.util.function.Function;
-import java.io.IOException;
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.StreamReadConstraints;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.chunk.chunk.ChunkId;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.StreamReadConstraints;
+import java.util.function.Function;
 
 /** Encodes the JSON files of a repository, each of which starts with its format and version. */
 final class Documents {
     private static final int VERSION = 1;
     private static final int MAX_TOKENS = 1 << 20;
     private static final ObjectMapper JSON = new ObjectMapper(JsonFactory.builder()
-            .streamReadConstraints(StreamReadConstraints.builder().maxTokenCount(MAX_TOKENS).build())
+            .streamReadConstraints(
+                    StreamReadConstraints.builder().maxTokenCount(MAX_TOKENS).build())
             .build());
 
     private Documents() {}

@@ -1,22 +1,22 @@
 package dev.stardust.chunk.distribution;
 
-import java.util.ArrayList;
-import java.util.concurrent.atomic.AtomicLong;
-import java.nio.ByteBuffer;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.CorruptChunkException;
+import dev.stardust.chunk.chunk.StoredChunk;
+import dev.stardust.chunk.distribution.PackIndex.Slot;
+import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.store.ChunkStore;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
-import dev.stardust.chunk.chunk.CorruptChunkException;
-import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import dev.stardust.chunk.manifest.Progress;
-import dev.stardust.chunk.chunk.StoredChunk;
-import java.io.UncheckedIOException;
-import dev.stardust.chunk.distribution.PackIndex.Slot;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** Copies the chunks of one published image into a chunk store, which verifies them. Thread safe. */
 public final class Download {
@@ -58,8 +58,9 @@ public final class Download {
     }
 
     private Slot slot(ChunkId id) throws DistributionException {
-        return index.find(id).orElseThrow(() -> new DistributionException(
-                "the image in " + repository + " is incomplete, because its index lacks chunk " + id + ": push the image again"));
+        return index.find(id)
+                .orElseThrow(() -> new DistributionException("the image in " + repository
+                        + " is incomplete, because its index lacks chunk " + id + ": push the image again"));
     }
 
     boolean offers(ChunkId id) {
@@ -79,7 +80,10 @@ public final class Download {
 
     /** Returns the uncompressed size of these chunks. */
     public long rawBytes(Collection<ChunkId> ids) {
-        return ids.stream().flatMap(id -> index.find(id).stream()).mapToLong(Slot::rawLength).sum();
+        return ids.stream()
+                .flatMap(id -> index.find(id).stream())
+                .mapToLong(Slot::rawLength)
+                .sum();
     }
 
     /** Downloads the chunks that the store lacks. After a failure, the store keeps the chunks that have arrived. */
@@ -159,7 +163,8 @@ public final class Download {
             }
             ByteBuffer bytes = part.bytes().slice(slot.offset() - part.offset(), slot.storedLength());
             try {
-                return verifier.accept(new StoredChunk(slot.id(), slot.rawLength(), slot.storedLength() < slot.rawLength(), bytes));
+                return verifier.accept(
+                        new StoredChunk(slot.id(), slot.rawLength(), slot.storedLength() < slot.rawLength(), bytes));
             } catch (CorruptChunkException e) {
                 pack = null;
                 throw e;
@@ -167,7 +172,9 @@ public final class Download {
         }
 
         private boolean holds(Slot slot) {
-            return slot.pack().equals(pack) && part.offset() <= slot.offset() && slot.end() <= part.offset() + part.bytes().limit();
+            return slot.pack().equals(pack)
+                    && part.offset() <= slot.offset()
+                    && slot.end() <= part.offset() + part.bytes().limit();
         }
     }
 

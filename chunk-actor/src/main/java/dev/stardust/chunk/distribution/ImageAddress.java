@@ -1,12 +1,13 @@
 package dev.stardust.chunk.distribution;
 
-import dev.stardust.chunk.s3.BucketUrl;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.s3.BucketUrl;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import java.util.regex.Matcher;
 import java.util.Objects;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+
 /**
  * The address of a published image: {@code LOCATION/NAME[@HASH]}. The query of a bucket's URL follows at the end.
  *
@@ -17,13 +18,15 @@ public record ImageAddress(String location, String name, ChunkId pinned) {
     static final String NAME = "[a-z0-9][a-z0-9._-]{0,39}";
 
     private static final int MAX_LENGTH = 2000;
-    private static final Pattern FORM = Pattern.compile(
-            "([^?\\p{Cntrl}]*[^?/\\p{Cntrl}])/(" + NAME + ")(?:@([0-9a-f]{64}))?(\\?[!-~]*)?");
+    private static final Pattern FORM =
+            Pattern.compile("([^?\\p{Cntrl}]*[^?/\\p{Cntrl}])/(" + NAME + ")(?:@([0-9a-f]{64}))?(\\?[!-~]*)?");
 
     public ImageAddress {
         if (!name.matches(NAME)) {
-            throw new ClusterException(ErrorCode.USAGE,
-                    "the name of a published image must be 1 to 40 characters from a-z, 0-9, '.', '_' and '-', and start with a letter or digit");
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "the name of a published image must be 1 to 40 characters from a-z, 0-9, '.', '_' and"
+                            + " '-', and start with a letter or digit");
         }
     }
 
@@ -36,14 +39,14 @@ public record ImageAddress(String location, String name, ChunkId pinned) {
         return text.startsWith("https://") || text.startsWith("http://");
     }
 
-    
-
     /** Parses an address, or throws a usage error. The error omits the text, which may contain credentials. */
     public static ImageAddress parse(String text) {
         Matcher parts = FORM.matcher(text);
         if (text.length() > MAX_LENGTH || !isLocation(text) || !parts.matches()) {
-            throw new ClusterException(ErrorCode.USAGE,
-                    "invalid address of a published image: use REPOSITORY/NAME[@HASH], such as https://example.com/images/app, s3://bucket/images/app or ./images/app");
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "invalid address of a published image: use REPOSITORY/NAME[@HASH], such as"
+                            + " https://example.com/images/app, s3://bucket/images/app or ./images/app");
         }
         return new ImageAddress(
                 parts.group(1) + Objects.toString(parts.group(4), ""),

@@ -1,21 +1,21 @@
 package dev.stardust.chunk.distribution;
 
-import java.util.ArrayList;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.store.ChunkSource;
-import java.util.HashSet;
-import java.io.IOException;
-import java.util.stream.IntStream;
-import java.util.LinkedHashMap;
-import java.util.List;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.store.ChunkSource;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.IntBuffer;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import java.nio.IntBuffer;
 
 /**
  * The chunks of an image, in the order in which a VM needs them. No chunk is in two lists.

@@ -1,10 +1,11 @@
 package dev.stardust.chunk.distribution;
 
-import java.util.ArrayList;
-import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.JsonNode;
-import java.util.List;
+import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.ArrayList;
+import java.util.List;
+
 /**
  * The file {@code manifests/HASH.json}, which describes one version of an image and lists all its blobs.
  *

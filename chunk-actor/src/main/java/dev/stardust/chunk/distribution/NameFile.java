@@ -1,8 +1,9 @@
 package dev.stardust.chunk.distribution;
 
-import dev.stardust.chunk.chunk.ChunkId;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.chunk.chunk.ChunkId;
 import java.nio.charset.StandardCharsets;
+
 /**
  * The file {@code names/NAME.json}, which points to the current manifest of a name.
  *
@@ -24,7 +25,8 @@ public record NameFile(String name, ChunkId manifest, String signer, String sign
 
     byte[] encode() {
         ObjectNode json = Documents.create(FORMAT).put("name", name).put("manifest", manifest.hex());
-        return Documents.bytes(signer == null ? json : json.put("signer", signer).put("signature", signature));
+        return Documents.bytes(
+                signer == null ? json : json.put("signer", signer).put("signature", signature));
     }
 
     static NameFile parse(byte[] bytes, String name, String file) throws DistributionException {

@@ -1,16 +1,17 @@
 package dev.stardust.chunk.distribution;
 
-import java.util.Arrays;
+import dev.stardust.chunk.chunk.ChunkId;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import dev.stardust.chunk.chunk.ChunkId;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.nio.charset.StandardCharsets;
+
 /**
  * The position of each chunk of an image in its packs. Entries are sorted by id and searched in place. Immutable.
  *
@@ -39,8 +40,10 @@ final class PackIndex {
     /** Validates an untrusted index. */
     PackIndex(byte[] bytes, List<BlobRef> packs, String file) throws DistributionException {
         this.packs = packs;
-        require(bytes.length % ENTRY_BYTES == HEADER.length
-                && Arrays.equals(bytes, 0, HEADER.length, HEADER, 0, HEADER.length), file);
+        require(
+                bytes.length % ENTRY_BYTES == HEADER.length
+                        && Arrays.equals(bytes, 0, HEADER.length, HEADER, 0, HEADER.length),
+                file);
         entries = ByteBuffer.wrap(bytes).position(HEADER.length).slice().order(ByteOrder.LITTLE_ENDIAN);
         for (int i = 0; i < count(); i++) {
             require(packNumber(i) >= 0 && packNumber(i) < packs.size(), file);
@@ -63,7 +66,8 @@ final class PackIndex {
         ByteBuffer out = ByteBuffer.allocate(HEADER.length + slots.size() * ENTRY_BYTES)
                 .order(ByteOrder.LITTLE_ENDIAN)
                 .put(HEADER);
-        slots.stream().sorted(Comparator.comparing(Slot::id)).forEachOrdered(slot -> out.put(slot.id().toBytes())
+        slots.stream().sorted(Comparator.comparing(Slot::id)).forEachOrdered(slot -> out.put(
+                        slot.id().toBytes())
                 .putInt(numbers.get(slot.pack()))
                 .putInt(slot.offset())
                 .putChar((char) (slot.storedLength() - 1))
@@ -102,7 +106,11 @@ final class PackIndex {
 
     private Slot slot(int entry) {
         int at = entry * ENTRY_BYTES + ChunkId.BYTES;
-        return new Slot(id(entry), packs.get(packNumber(entry)), entries.getInt(at + 4),
-                entries.getChar(at + 8) + 1, entries.getChar(at + 10) + 1);
+        return new Slot(
+                id(entry),
+                packs.get(packNumber(entry)),
+                entries.getInt(at + 4),
+                entries.getChar(at + 8) + 1,
+                entries.getChar(at + 10) + 1);
     }
 }

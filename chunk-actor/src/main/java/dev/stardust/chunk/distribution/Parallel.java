@@ -1,15 +1,16 @@
 package dev.stardust.chunk.distribution;
 
+import dev.stardust.cluster.protocol.Daemons;
+import java.io.IOException;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import dev.stardust.cluster.protocol.Daemons;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
-import java.io.IOException;
-import java.util.Queue;
+
 /** Runs blocking transfers on several threads. */
 final class Parallel {
     private static final int THREADS = 8;

@@ -1,21 +1,21 @@
 package dev.stardust.chunk.distribution;
 
-import java.util.ArrayList;
-import java.nio.ByteBuffer;
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
-import java.util.stream.Collectors;
-import java.util.concurrent.ConcurrentHashMap;
 import dev.stardust.chunk.chunk.FastCdc;
+import dev.stardust.chunk.chunk.StoredChunk;
+import dev.stardust.chunk.distribution.PackIndex.Slot;
+import dev.stardust.chunk.manifest.Progress;
 import java.io.IOException;
-import java.util.stream.IntStream;
-import com.fasterxml.jackson.databind.JsonNode;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import dev.stardust.chunk.manifest.Progress;
-import dev.stardust.chunk.chunk.StoredChunk;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import dev.stardust.chunk.distribution.PackIndex.Slot;
 
 /**
  * Uploads the blobs and the manifest of one image. Chunks that a recent image has stay in that image's packs. Packing
@@ -57,12 +57,14 @@ public final class Publisher {
         }
         List<List<ChunkId>> tasks = new ArrayList<>();
         for (List<ChunkId> section : chunks.sections()) {
-            tasks.addAll(split(section.stream().filter(id -> !slots.containsKey(id)).toList(), TASK_CHUNKS));
+            tasks.addAll(
+                    split(section.stream().filter(id -> !slots.containsKey(id)).toList(), TASK_CHUNKS));
         }
         Tally tally = new Tally(progress, 0);
         Parallel.forEach(tasks, task -> pack(task, tally));
         List<BlobRef> packs = packsOf(all);
-        int bootPacks = packsOf(all.subList(0, all.size() - chunks.rest().size())).size();
+        int bootPacks =
+                packsOf(all.subList(0, all.size() - chunks.rest().size())).size();
         BlobRef index = repository.putBlob(PackIndex.encode(slots.values(), packs));
         return new NameFile(name, repository.putManifest(new ImageManifest(config, index, bootPacks, packs)));
     }
@@ -74,7 +76,9 @@ public final class Publisher {
     private List<ChunkId> earlierManifests(String name) throws IOException {
         List<ChunkId> recent = repository.recent();
         try {
-            return Stream.concat(repository.name(name).map(NameFile::manifest).stream(), recent.stream()).distinct().toList();
+            return Stream.concat(repository.name(name).map(NameFile::manifest).stream(), recent.stream())
+                    .distinct()
+                    .toList();
         } catch (DistributionException e) {
             return recent; // This push replaces the damaged name file.
         }
@@ -127,7 +131,8 @@ public final class Publisher {
             if (chunk.bytes().remaining() > content.remaining()) {
                 flush();
             }
-            pending.add(new Slot(chunk.id(), null, content.position(), chunk.bytes().remaining(), chunk.rawLength()));
+            pending.add(
+                    new Slot(chunk.id(), null, content.position(), chunk.bytes().remaining(), chunk.rawLength()));
             content.put(chunk.bytes());
         }
 

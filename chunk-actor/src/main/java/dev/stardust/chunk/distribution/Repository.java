@@ -1,23 +1,24 @@
 package dev.stardust.chunk.distribution;
 
-import java.util.ArrayList;
-import java.util.concurrent.atomic.AtomicLong;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.chunk.Blake3;
-import java.nio.ByteBuffer;
-import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.chunk.chunk.CorruptChunkException;
+import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.locks.LockSupport;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.Optional;
-import java.util.regex.Pattern;
-import dev.stardust.chunk.manifest.Progress;
-import java.util.stream.Stream;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
 /** The published images on a {@link Site}. Verifies what it reads, and retries failed requests. Thread safe. */
 public final class Repository {
     /** The default limit of nginx for a request body. */
@@ -74,7 +75,8 @@ public final class Repository {
             return found.filter(file -> file.manifest().equals(address.pinned()))
                     .orElse(new NameFile(address.name(), address.pinned()));
         }
-        return found.orElseThrow(() -> new ClusterException(ErrorCode.NOT_FOUND,
+        return found.orElseThrow(() -> new ClusterException(
+                ErrorCode.NOT_FOUND,
                 "there is no published image " + address.name() + ": " + describe(namePath(address.name()))
                         + " is missing or not readable. Use the address that 'stardust image push' printed."
                         + " For a disk file, use 'stardust image import'; for an OCI registry, omit the scheme"));
@@ -92,7 +94,10 @@ public final class Repository {
     }
 
     PackIndex index(ImageManifest manifest) throws IOException {
-        return new PackIndex(blob(manifest.index()), manifest.packs(), describe(manifest.index().path()));
+        return new PackIndex(
+                blob(manifest.index()),
+                manifest.packs(),
+                describe(manifest.index().path()));
     }
 
     private byte[] blob(BlobRef blob) throws IOException {
@@ -133,7 +138,8 @@ public final class Repository {
     public int warm(ImageManifest manifest, boolean bootOnly, Progress progress) throws IOException {
         List<BlobRef> blobs = new ArrayList<>(List.of(manifest.index()));
         blobs.addAll(bootOnly ? manifest.packs().subList(0, manifest.bootPacks()) : manifest.packs());
-        Tally tally = new Tally(progress, blobs.stream().mapToLong(BlobRef::sizeBytes).sum());
+        Tally tally =
+                new Tally(progress, blobs.stream().mapToLong(BlobRef::sizeBytes).sum());
         int boot = 1 + manifest.bootPacks();
         for (List<BlobRef> stage : List.of(blobs.subList(0, boot), blobs.subList(boot, blobs.size()))) {
             Parallel.forEach(stage, blob -> tally.add(blob(blob).length));
@@ -143,10 +149,14 @@ public final class Repository {
 
     /** Returns the manifests that were pushed last, newest first. A web server cannot list them. */
     List<ChunkId> recent() throws IOException {
-        byte[] bytes = retrying(RECENT, () -> read(RECENT, MAX_SMALL_FILE_BYTES)).orElse(new byte[0]);
+        byte[] bytes =
+                retrying(RECENT, () -> read(RECENT, MAX_SMALL_FILE_BYTES)).orElse(new byte[0]);
         try {
-            return Documents.parse(bytes, RECENT_FORMAT, RECENT,
-                    json -> json.path("manifests").valueStream().limit(MAX_RECENT).map(Documents::id).toList());
+            return Documents.parse(bytes, RECENT_FORMAT, RECENT, json -> json.path("manifests")
+                    .valueStream()
+                    .limit(MAX_RECENT)
+                    .map(Documents::id)
+                    .toList());
         } catch (DistributionException e) {
             return List.of(); // The file only saves uploads, and this push replaces it.
         }
@@ -213,8 +223,10 @@ public final class Repository {
         String why = Causes.text(last).replaceAll("\\p{Cntrl}", "?");
         return new DistributionException(
                 last instanceof CorruptChunkException
-                        ? describe(path) + " is damaged (" + why + "): delete the file, also from caches, and push the image again"
-                        : "cannot transfer " + describe(path) + " (" + why + "): check the server, then run the command again to resume",
+                        ? describe(path) + " is damaged (" + why
+                                + "): delete the file, also from caches, and push the image again"
+                        : "cannot transfer " + describe(path) + " (" + why
+                                + "): check the server, then run the command again to resume",
                 last);
     }
 

@@ -1,14 +1,15 @@
 package dev.stardust.chunk.distribution;
 
+import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.chunk.s3.Bucket;
 import dev.stardust.chunk.s3.BucketUrl;
-import dev.stardust.chunk.http.HttpAccess;
-import java.util.Map;
-import java.nio.file.Path;
-import java.nio.ByteBuffer;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.Map;
 import java.util.Optional;
+
 /**
  * The storage of a {@link Repository}: files by relative path. Implementations are thread safe, and {@code toString}
  * returns the location.

@@ -1,6 +1,7 @@
 package dev.stardust.chunk.distribution;
 
 import dev.stardust.chunk.manifest.Progress;
+
 /** Sums the progress of several threads. */
 final class Tally {
     private final Progress progress;

@@ -1,24 +1,25 @@
 package dev.stardust.chunk.distribution;
 
-import java.net.URI;
-import java.util.Arrays;
-import java.nio.ByteBuffer;
-import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.chunk.http.ConnectionSetupException;
-import java.io.EOFException;
 import dev.stardust.chunk.http.HttpAccess;
-import java.net.HttpURLConnection;
-import java.io.IOException;
-import java.net.InetAddress;
-import java.io.InputStream;
-import dev.stardust.chunk.oci.Leading;
-import java.util.Optional;
-import java.io.OutputStream;
-import dev.stardust.vm.catalog.SnapshotEntry.Part;
 import dev.stardust.chunk.http.Proxies;
+import dev.stardust.chunk.oci.Leading;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.vm.catalog.SnapshotEntry.Part;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.HttpURLConnection;
+import java.net.InetAddress;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.net.URISyntaxException;
+
 /** A site on a static web server. Range requests are optional, and only a push needs HEAD and PUT. */
 public final class WebSite implements Site {
     /** The environment variable with the {@code Authorization} header of a push. */
@@ -50,7 +51,9 @@ public final class WebSite implements Site {
                 throw new DistributionException(AUTHORIZATION + " must be one line, such as 'Bearer TOKEN'");
             }
             boolean local = base.getHost().equals("localhost")
-                    || Proxies.literalAddress(base.getHost()).filter(InetAddress::isLoopbackAddress).isPresent();
+                    || Proxies.literalAddress(base.getHost())
+                            .filter(InetAddress::isLoopbackAddress)
+                            .isPresent();
             if (!local && !base.getScheme().equals("https")) {
                 throw new DistributionException(
                         "cannot send " + AUTHORIZATION + " to " + this + " in plain text: use an https:// URL");
@@ -61,8 +64,11 @@ public final class WebSite implements Site {
     private static URI parse(String url) throws DistributionException {
         try {
             URI uri = new URI(url.replaceFirst("/+$", ""));
-            if (uri.getHost() == null || uri.getPort() > 0xffff || uri.getUserInfo() != null
-                    || uri.getQuery() != null || uri.getFragment() != null) {
+            if (uri.getHost() == null
+                    || uri.getPort() > 0xffff
+                    || uri.getUserInfo() != null
+                    || uri.getQuery() != null
+                    || uri.getFragment() != null) {
                 throw new URISyntaxException(url, "it needs a host, and must have no credentials or query");
             }
             return new URI(uri.toASCIIString());
@@ -80,7 +86,10 @@ public final class WebSite implements Site {
     @Override
     public Optional<Part> read(String path, int offset, int length) throws IOException {
         // Content-Range needs no check, because the chunks of a wrong range fail their verification.
-        return request("GET", path, "bytes=" + offset + "-" + (offset + length - 1),
+        return request(
+                "GET",
+                path,
+                "bytes=" + offset + "-" + (offset + length - 1),
                 http -> http.getResponseCode() == HttpURLConnection.HTTP_PARTIAL
                         ? new Part(offset, ByteBuffer.wrap(body(http, length)))
                         : new Part(0, ByteBuffer.wrap(body(http, Repository.MAX_PACK_BYTES))));
@@ -88,7 +97,8 @@ public final class WebSite implements Site {
 
     @Override
     public boolean has(String path, int sizeBytes) throws IOException {
-        return request("HEAD", path, null, http -> http.getContentLengthLong() == sizeBytes).orElse(false);
+        return request("HEAD", path, null, http -> http.getContentLengthLong() == sizeBytes)
+                .orElse(false);
     }
 
     private interface Response<T> {
@@ -117,7 +127,12 @@ public final class WebSite implements Site {
                     return Optional.empty();
                 }
                 if (!REDIRECTS.contains(status) || location == null) {
-                    throw failure(status, method, path, "check the URL, and that anyone may read the files");
+                    throw failure(
+                            status,
+                            method,
+                            path,
+                            "check the URL. A pull needs public files, and a push takes its credentials from "
+                                    + AUTHORIZATION);
                 }
                 url = Leading.follow("the server of " + this, base, url, location, access.proxies());
             } catch (ClusterException e) {
@@ -167,11 +182,15 @@ public final class WebSite implements Site {
             }
             int status = access.proxies().status(url, http);
             if (status / 100 != 2) {
-                throw failure(status, "PUT", path, switch (status) {
-                    case 401, 403 -> "set " + AUTHORIZATION + " to credentials that may write there";
-                    case 413 -> "raise the server's limit for request bodies";
-                    default -> "allow PUT on the server, or push to a directory and copy the directory there";
-                });
+                throw failure(
+                        status,
+                        "PUT",
+                        path,
+                        switch (status) {
+                            case 401, 403 -> "set " + AUTHORIZATION + " to credentials that may write there";
+                            case 413 -> "raise the server's limit for request bodies";
+                            default -> "allow PUT on the server, or push to a directory and copy the directory there";
+                        });
             }
             http.getInputStream().close();
         } catch (IOException e) {
@@ -181,7 +200,8 @@ public final class WebSite implements Site {
     }
 
     private HttpURLConnection connect(String method, URI url, Proxies.Request more) throws IOException {
-        boolean sameOrigin = url.getScheme().equals(base.getScheme()) && url.getAuthority().equals(base.getAuthority());
+        boolean sameOrigin =
+                url.getScheme().equals(base.getScheme()) && url.getAuthority().equals(base.getAuthority());
         try {
             return access.connect(url, base.getAuthority(), http -> {
                 http.setRequestMethod(method);
@@ -204,7 +224,8 @@ public final class WebSite implements Site {
     private IOException failure(int status, String method, String path, String remedy) {
         return TEMPORARY.contains(status) || status < 0
                 ? new IOException("the server returned HTTP " + status)
-                : new DistributionException(method + " " + this + "/" + path + " returned HTTP " + status + ": " + remedy);
+                : new DistributionException(
+                        method + " " + this + "/" + path + " returned HTTP " + status + ": " + remedy);
     }
 
     @Override

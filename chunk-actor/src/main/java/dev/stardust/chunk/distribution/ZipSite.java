@@ -1,14 +1,14 @@
 package dev.stardust.chunk.distribution;
 
-import java.io.BufferedOutputStream;
 import dev.stardust.chunk.chunk.ChunkId;
-import java.nio.file.Files;
+import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
-import java.nio.file.Path;
 import java.util.Set;
 import java.util.zip.Deflater;
 import java.util.zip.ZipEntry;
@@ -30,7 +30,9 @@ public final class ZipSite implements Site {
         ChunkId hash = repository.resolve(address).manifest();
         ImageManifest manifest = repository.manifest(hash);
         Set<String> paths = new LinkedHashSet<>(List.of(
-                Repository.namePath(address.name()), Repository.manifestPath(hash), manifest.index().path()));
+                Repository.namePath(address.name()),
+                Repository.manifestPath(hash),
+                manifest.index().path()));
         manifest.packs().forEach(pack -> paths.add(pack.path()));
         try (ZipOutputStream out = new ZipOutputStream(new BufferedOutputStream(Files.newOutputStream(target)))) {
             out.setLevel(Deflater.NO_COMPRESSION);

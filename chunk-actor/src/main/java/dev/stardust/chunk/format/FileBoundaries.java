@@ -1,11 +1,11 @@
 package dev.stardust.chunk.format;
 
+import dev.stardust.chunk.manifest.ManifestStore;
+import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.io.IOException;
-import dev.stardust.chunk.manifest.ManifestStore;
 import java.nio.file.Path;
-import java.io.RandomAccessFile;
 import java.util.stream.LongStream;
 
 /**

@@ -1,6 +1,5 @@
 package dev.stardust.chunk.manifest;
 
-import java.util.Arrays;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.chunk.NativeBuffer;
@@ -8,6 +7,7 @@ import dev.stardust.chunk.store.ChunkSink;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Path;
+import java.util.Arrays;
 
 /**
  * Imports a disk image into a chunk store. It reads the image once, skips holes, and splits, hashes, compresses and

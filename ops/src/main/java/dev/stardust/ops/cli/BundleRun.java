@@ -26,7 +26,8 @@ final class BundleRun {
 
     @Option(
             names = "--trusted-only",
-            description = "Reject a bundle or published image unless it is signed by a key in the node's trusted-signers file.")
+            description = "Reject a bundle or published image unless it is signed by a key in the node's"
+                    + " trusted-signers file.")
     private boolean trustedOnly;
 
     // Set once the file has been opened.
@@ -43,10 +44,11 @@ final class BundleRun {
 
     /** Rejects the bundle options when no bundle is run. Ignoring them would give a false sense of security. */
     void requireNone(boolean publishedImage) {
- if ((trustedOnly && !publishedImage) || password.given()) {
+        if ((trustedOnly && !publishedImage) || password.given()) {
             throw new CliException(
                     CliException.USAGE,
-                    "--trusted-only and --password-file apply only when you run a " + SUFFIX + " bundle. --trusted-only also applies to the address of a published image");
+                    "--trusted-only and --password-file apply only when you run a " + SUFFIX
+                            + " bundle. --trusted-only also applies to the address of a published image");
         }
     }
 

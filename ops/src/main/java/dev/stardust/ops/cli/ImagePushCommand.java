@@ -1,10 +1,10 @@
 package dev.stardust.ops.cli;
 
 import dev.stardust.chunk.distribution.ImageAddress;
-import java.nio.file.Path;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Images.Pushed;
 import dev.stardust.ops.resource.Images.Sought;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -19,9 +19,14 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         description = {
             "Push an image to a registry, directory, bucket or web server.",
-            "A registry receives an OCI image, which Docker and Podman can pull too. The other targets receive static files, including the kernel and the boot settings. Data that the target already has is not uploaded again."
+            "A registry receives an OCI image, which Docker and Podman can pull too. The other"
+                    + " targets receive static files, including the kernel and the boot settings. Data that"
+                    + " the target already has is not uploaded again."
         },
-        footer = {"stardust image push app registry.example.com/team/app:1.5", "stardust image push --sign alice.key app /var/www/images"})
+        footer = {
+            "stardust image push app registry.example.com/team/app:1.5",
+            "stardust image push --sign alice.key app /var/www/images"
+        })
 final class ImagePushCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;
@@ -32,10 +37,16 @@ final class ImagePushCommand implements Callable<Integer> {
     @Option(names = "--plain-http", description = "Connect to the registry over HTTP instead of HTTPS.")
     private boolean plainHttp;
 
-    @Option(names = "--name", paramLabel = "NAME", description = "Publish the image under this name. Not for registries (default: IMAGE).")
+    @Option(
+            names = "--name",
+            paramLabel = "NAME",
+            description = "Publish the image under this name. Not for registries (default: IMAGE).")
     private String name;
 
-    @Option(names = "--sign", paramLabel = "KEY", description = "Sign the image with this key file from 'stardust bundle keygen'. Not for registries.")
+    @Option(
+            names = "--sign",
+            paramLabel = "KEY",
+            description = "Sign the image with this key file from 'stardust bundle keygen'. Not for registries.")
     private Path key;
 
     @Parameters(index = "0", paramLabel = "IMAGE", description = "Name of the image in the cluster.")
@@ -45,8 +56,9 @@ final class ImagePushCommand implements Callable<Integer> {
             index = "1",
             arity = "0..1",
             paramLabel = "TARGET",
-            description =
-                    "Destination: HOST[:PORT]/NAME[:TAG] in a registry, a directory (./DIR or /DIR), s3://BUCKET/PREFIX, or the URL of a directory on a web server that allows PUT (default: the reference that the image was pulled from).")
+            description = "Destination: HOST[:PORT]/NAME[:TAG] in a registry, a directory (./DIR or /DIR),"
+                    + " s3://BUCKET/PREFIX, or the URL of a directory on a web server that allows PUT"
+                    + " (default: the reference that the image was pulled from).")
     private String target;
 
     @Spec
@@ -74,7 +86,9 @@ final class ImagePushCommand implements Callable<Integer> {
 
     private Pushed toRegistry(ApiClient client) {
         if (name != null || key != null) {
-            throw new CliException(CliException.USAGE, "--name and --sign do not apply to registries: push to a URL, or to a directory such as ./images");
+            throw new CliException(
+                    CliException.USAGE,
+                    "--name and --sign do not apply to registries: push to a URL, or to a directory such as ./images");
         }
         Sought to = ImagePull.seek(client, target == null ? image : target, target != null);
         // Mirrors do not accept pushes. The last source is the registry itself.

@@ -1,25 +1,27 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.cluster.protocol.ClusterException;
-import java.util.concurrent.Callable;
-import dev.stardust.chunk.chunk.ChunkId;
-import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
-import java.io.IOException;
-import dev.stardust.chunk.distribution.ImageAddress;
-import picocli.CommandLine.Mixin;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import picocli.CommandLine.Option;
-import picocli.CommandLine.Parameters;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.distribution.ImageAddress;
 import dev.stardust.chunk.distribution.Repository;
 import dev.stardust.chunk.distribution.Site;
+import dev.stardust.cluster.protocol.ClusterException;
+import java.io.IOException;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
+
 @Command(
         name = "warm",
         mixinStandardHelpOptions = true,
         description = {
             "Fill an edge cache with a published image.",
-            "Downloads and verifies the image's files from this machine, the boot set first, and stores nothing. No node is needed."
+            "Downloads and verifies the image's files from this machine, the boot set first, and"
+                    + " stores nothing. No node is needed."
         },
         footer = "stardust image warm https://cdn.example.com/images/app")
 final class ImageWarmCommand implements Callable<Integer> {
@@ -38,21 +40,30 @@ final class ImageWarmCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         if (!ImageAddress.isWeb(url)) {
-            throw new CliException(CliException.USAGE, "image warm needs an http:// or https:// URL, such as https://cdn.example.com/images/app");
+            throw new CliException(
+                    CliException.USAGE,
+                    "image warm needs an http:// or https:// URL, such as https://cdn.example.com/images/app");
         }
         ImageAddress address = PublishedImages.parse(url);
         ObjectNode result = ApiClient.JSON.createObjectNode();
         try (ByteProgress bar = ByteProgress.of(address.name())) {
-            Repository repository = new Repository(Site.open(address.location(), CliContext.current().environment(), DataFolder.defaultPath()));
+            Repository repository = new Repository(
+                    Site.open(address.location(), CliContext.current().environment(), DataFolder.defaultPath()));
             ChunkId manifest = repository.resolve(address).manifest();
             result.put("digest", manifest.hex())
                     .put("blobs", repository.warm(repository.manifest(manifest), bootOnly, bar::to))
                     .put("receivedBytes", repository.receivedBytes());
         } catch (IOException | ClusterException e) {
- throw PublishedImages.failure(e);
+            throw PublishedImages.failure(e);
         }
-        output.print(spec.commandLine().getOut(), result, out -> out.printf("%s: %d blobs verified, %s received%n",
-                address.name(), result.path("blobs").asInt(), Units.bytes(result.path("receivedBytes").asLong())));
+        output.print(
+                spec.commandLine().getOut(),
+                result,
+                out -> out.printf(
+                        "%s: %d blobs verified, %s received%n",
+                        address.name(),
+                        result.path("blobs").asInt(),
+                        Units.bytes(result.path("receivedBytes").asLong())));
         return 0;
     }
 }

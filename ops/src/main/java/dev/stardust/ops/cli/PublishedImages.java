@@ -1,31 +1,31 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.chunk.s3.BucketUrl;
-import dev.stardust.ops.resource.Bundles;
-import dev.stardust.vm.bundle.ChunkBatch;
-import dev.stardust.ops.resource.Distribution;
-import java.nio.file.Files;
-import dev.stardust.chunk.http.HttpAccess;
-import java.io.IOException;
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.distribution.ImageAddress;
 import dev.stardust.chunk.distribution.ImageChunks;
-import dev.stardust.ops.resource.Images;
-import com.fasterxml.jackson.databind.JsonNode;
-import java.util.List;
-import java.util.Map;
 import dev.stardust.chunk.distribution.NameFile;
-import java.nio.file.Path;
-import java.io.PrintWriter;
-import dev.stardust.vm.image.PublishedImage;
 import dev.stardust.chunk.distribution.Publisher;
 import dev.stardust.chunk.distribution.Repository;
-import dev.stardust.vm.bundle.SigningKey;
 import dev.stardust.chunk.distribution.Site;
-import java.util.function.Supplier;
 import dev.stardust.chunk.distribution.WebSite;
 import dev.stardust.chunk.distribution.ZipSite;
+import dev.stardust.chunk.http.HttpAccess;
+import dev.stardust.chunk.s3.BucketUrl;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.ops.resource.Bundles;
+import dev.stardust.ops.resource.Distribution;
+import dev.stardust.ops.resource.Images;
+import dev.stardust.vm.bundle.ChunkBatch;
+import dev.stardust.vm.bundle.SigningKey;
+import dev.stardust.vm.image.PublishedImage;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /** The client side of pushing to and pulling from a directory, a bucket or a web server. */
 final class PublishedImages {
@@ -52,16 +52,19 @@ final class PublishedImages {
             ImageAddress address = new ImageAddress(absolute(location), name, null);
             SigningKey signing = key == null ? null : SigningKey.read(key);
             Repository repository = new Repository(writable(address.location()));
-            JsonNode config = supported(() -> client.ask(Distribution.DESCRIBE, null, image)).config();
+            JsonNode config = supported(() -> client.ask(Distribution.DESCRIBE, null, image))
+                    .config();
             PublishedImage settings = PublishedImage.parse(config, name);
-            Publisher.Source source = ids -> ChunkBatch.ask(batch -> client.ask(Bundles.CHUNKS, batch).chunks(), ids);
+            Publisher.Source source = ids ->
+                    ChunkBatch.ask(batch -> client.ask(Bundles.CHUNKS, batch).chunks(), ids);
             ImageChunks chunks = ImageChunks.list(
-                    settings.diskId(), settings.bootFileIds(), settings.bootSetId(), id -> source.fetch(List.of(id)).get(0));
+                    settings.diskId(), settings.bootFileIds(), settings.bootSetId(), id -> source.fetch(List.of(id))
+                            .get(0));
             NameFile file = new Publisher(repository, source).upload(name, config, chunks, bar::to);
             repository.publish(signing == null ? file : signing.sign(file));
             return new Images.Pushed(address.toString(), file.manifest().hex(), repository.sentBytes());
         } catch (IOException | ClusterException e) {
- throw failure(e);
+            throw failure(e);
         }
     }
 
@@ -77,7 +80,8 @@ final class PublishedImages {
     static String pullToRun(ApiClient client, String typed, boolean trustedOnly, PrintWriter err) {
         JsonNode pulled = pull(client, typed, null, trustedOnly, true);
         String name = pulled.path("name").asText();
-        pulled.path("notes").forEach(note -> err.println("stardust: image " + name + ": " + Printable.of(note.asText())));
+        pulled.path("notes")
+                .forEach(note -> err.println("stardust: image " + name + ": " + Printable.of(note.asText())));
         err.flush();
         return name;
     }
@@ -88,7 +92,8 @@ final class PublishedImages {
         ImageAddress address = new ImageAddress(absolute(given.location()), given.name(), given.pinned());
         Function<String, JsonNode> pull = archive -> {
             var request = new Distribution.PublishedPull(address.toString(), name, trustedOnly, lazy, archive);
-            return Jobs.await(client, supported(() -> client.tree(Distribution.PULL, request, "")), address.name(), state -> {});
+            return Jobs.await(
+                    client, supported(() -> client.tree(Distribution.PULL, request, "")), address.name(), state -> {});
         };
         if (ImageAddress.isWeb(typed) || BucketUrl.isBucket(typed)) {
             return pull.apply(null);
@@ -108,7 +113,7 @@ final class PublishedImages {
                 Files.delete(zip);
             }
         } catch (IOException | ClusterException e) {
- throw failure(e);
+            throw failure(e);
         }
     }
 
@@ -117,7 +122,8 @@ final class PublishedImages {
             return request.get();
         } catch (CliException e) {
             throw e.getMessage().contains("unknown API route")
-                    ? new CliException(CliException.REFUSED, "the node's version supports only OCI registries: upgrade the node")
+                    ? new CliException(
+                            CliException.REFUSED, "the node's version supports only OCI registries: upgrade the node")
                     : e;
         }
     }
@@ -131,7 +137,9 @@ final class PublishedImages {
     }
 
     static CliException failure(Exception cause) {
-        int code = cause instanceof ClusterException known ? CliException.exitCodeOf(known.code().name()) : CliException.REFUSED;
+        int code = cause instanceof ClusterException known
+                ? CliException.exitCodeOf(known.code().name())
+                : CliException.REFUSED;
         return new CliException(code, cause.getMessage());
     }
 }

@@ -1,29 +1,30 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.registry.Change;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.distribution.ClusterDownload;
-import java.util.concurrent.CountDownLatch;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.chunk.distribution.Download;
-import java.util.HashMap;
-import java.util.HashSet;
-import java.io.IOException;
 import dev.stardust.chunk.distribution.ImageAddress;
 import dev.stardust.chunk.distribution.ImageChunks;
+import dev.stardust.chunk.distribution.Repository;
+import dev.stardust.chunk.distribution.Site;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.registry.Change;
 import dev.stardust.vm.catalog.ImageLoad;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Roots;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.chunk.distribution.Repository;
-import dev.stardust.vm.catalog.Roots;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.Set;
-import dev.stardust.chunk.distribution.Site;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+
 /**
  * Completes the downloads of images that VMs already use ({@link ImageLoad}), and serves their missing chunks to all
  * hosts meanwhile. A download resumes after a restart, and on another host if this one is down.
@@ -53,7 +54,8 @@ public final class ImageLoader implements AutoCloseable {
         Picture picture = member.catalog().now();
         Set<ImageLoad> obsolete = new HashSet<>(running.keySet());
         picture.all(Kind.IMAGE_LOADS).forEach((disk, entry) -> {
-            if (!poller.isShutdown() && entry.owner(picture.living()).equals(member.identity().hostId())) {
+            if (!poller.isShutdown()
+                    && entry.owner(picture.living()).equals(member.identity().hostId())) {
                 boolean isNew = !obsolete.remove(entry);
                 Load load = running.computeIfAbsent(entry, key -> new Load(disk, entry));
                 if (opened.containsKey(entry)) {
@@ -116,7 +118,10 @@ public final class ImageLoader implements AutoCloseable {
                     return;
                 }
                 if (supply == null) {
-                    Repository repository = new Repository(Site.open(address.location(), System.getenv(), member.settings().data()));
+                    Repository repository = new Repository(Site.open(
+                            address.location(),
+                            System.getenv(),
+                            member.settings().data()));
                     offer(new Download(repository, repository.manifest(address.pinned()), member.store()));
                 }
                 if (!isStopped()) {
@@ -133,13 +138,19 @@ public final class ImageLoader implements AutoCloseable {
         }
 
         private ImageChunks chunks() throws IOException {
-            ChunkId bootSet = member.catalog().now().find(Kind.FIRST_READS, disk).map(ChunkId::ofHex).orElse(null);
-            return ImageChunks.list(ChunkId.ofHex(disk), List.of(), bootSet, member.chunks().tier());
+            ChunkId bootSet = member.catalog()
+                    .now()
+                    .find(Kind.FIRST_READS, disk)
+                    .map(ChunkId::ofHex)
+                    .orElse(null);
+            return ImageChunks.list(
+                    ChunkId.ofHex(disk), List.of(), bootSet, member.chunks().tier());
         }
 
         /** VMs, snapshots and volumes can outlive their image, and refer to its chunks through other manifests. */
         private boolean isNeeded() throws IOException {
-            if (member.catalog().now().all(Kind.IMAGES).values().stream().anyMatch(image -> image.manifest().equals(disk))) {
+            if (member.catalog().now().all(Kind.IMAGES).values().stream()
+                    .anyMatch(image -> image.manifest().equals(disk))) {
                 return true;
             }
             Set<ChunkId> missing = new HashSet<>();

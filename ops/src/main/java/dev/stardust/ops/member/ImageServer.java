@@ -1,23 +1,24 @@
 package dev.stardust.ops.member;
 
-import java.nio.channels.Channels;
+import dev.stardust.chunk.distribution.Repository;
 import dev.stardust.cluster.protocol.ClusterException;
-import io.javalin.http.Context;
 import dev.stardust.cluster.protocol.ErrorCode;
-import java.nio.channels.FileChannel;
-import java.nio.file.Files;
+import io.javalin.Javalin;
+import io.javalin.http.Context;
 import io.javalin.http.HandlerType;
 import io.javalin.http.HttpStatus;
 import java.io.IOException;
 import java.io.InputStream;
-import io.javalin.Javalin;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
 import java.nio.file.LinkOption;
-import java.util.regex.Matcher;
-import java.util.Optional;
 import java.nio.file.Path;
+import java.util.Optional;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.eclipse.jetty.util.thread.QueuedThreadPool;
-import dev.stardust.chunk.distribution.Repository;
+
 /**
  * Serves a directory of published images read-only, without authentication. It has its own port and threads, so that
  * its clients cannot reach or slow down the API, and it never reads the chunk store.
@@ -50,19 +51,24 @@ final class ImageServer implements AutoCloseable {
             return Optional.empty();
         }
         if (directory == null || !Path.of(directory).isAbsolute()) {
-            throw new ClusterException(ErrorCode.USAGE,
+            throw new ClusterException(
+                    ErrorCode.USAGE,
                     "--serve-images must be the absolute path of the directory that 'stardust image push' writes to");
         }
         Matcher address = ADDRESS.matcher(given == null ? settings.bind() + ":" + DEFAULT_PORT : given);
         if (!address.matches()) {
-            throw new ClusterException(ErrorCode.USAGE, "--serve-images-address must be HOST:PORT, not '" + given + "'");
+            throw new ClusterException(
+                    ErrorCode.USAGE, "--serve-images-address must be HOST:PORT, not '" + given + "'");
         }
         ImageServer images = new ImageServer(Path.of(directory));
         try {
             images.server.start(address.group(1), Integer.parseInt(address.group(2)));
         } catch (RuntimeException e) {
-            throw new ClusterException(ErrorCode.REFUSED, "cannot serve images on " + address.group()
-                    + ": the address is in use or not on this host. Choose another one with --serve-images-address", e);
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot serve images on " + address.group()
+                            + ": the address is in use or not on this host. Choose another one with --serve-images-address",
+                    e);
         }
         return Optional.of(images);
     }
@@ -86,11 +92,14 @@ final class ImageServer implements AutoCloseable {
                     request.status(HttpStatus.RANGE_NOT_SATISFIABLE).header("Content-Range", "bytes */" + size);
                     return;
                 }
-                request.status(HttpStatus.PARTIAL_CONTENT).header("Content-Range", "bytes " + from + "-" + (end - 1) + "/" + size);
+                request.status(HttpStatus.PARTIAL_CONTENT)
+                        .header("Content-Range", "bytes " + from + "-" + (end - 1) + "/" + size);
             }
             request.contentType(Repository.contentType(path))
                     .header("Accept-Ranges", "bytes")
-                    .header("Cache-Control", Repository.isImmutable(path) ? "public, max-age=31536000, immutable" : "no-cache");
+                    .header(
+                            "Cache-Control",
+                            Repository.isImmutable(path) ? "public, max-age=31536000, immutable" : "no-cache");
             request.res().setContentLengthLong(end - from);
             if (request.method() == HandlerType.GET) {
                 InputStream in = Channels.newInputStream(file.position(from));
@@ -104,7 +113,8 @@ final class ImageServer implements AutoCloseable {
     /** Rejects links, with which a user who may publish could expose the node's own files. */
     private boolean isPlainFile(String path) {
         Path file = directory.resolve(path);
-        return Files.isDirectory(file.getParent(), LinkOption.NOFOLLOW_LINKS) && Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS);
+        return Files.isDirectory(file.getParent(), LinkOption.NOFOLLOW_LINKS)
+                && Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS);
     }
 
     @Override

@@ -1,8 +1,9 @@
 package dev.stardust.ops.resource;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.vm.image.PublishedImage;
+
 /**
  * The API operations for images that are published in a directory, in a bucket or on a web server.
  *
@@ -10,11 +11,16 @@ import dev.stardust.vm.image.PublishedImage;
  */
 public final class Distribution {
     public static final Operation<Void, Publication> DESCRIBE = Operation.post(
-                    "/images/{image}/publication", Void.class, Publication.class,
-                    "Return the settings with which a client publishes an image. The client reads its data from /chunks.")
+                    "/images/{image}/publication",
+                    Void.class,
+                    Publication.class,
+                    "Return the settings with which a client publishes an image. The client reads its data"
+                            + " from /chunks.")
             .withDownloadGcHold();
     public static final Operation<PublishedPull, Pulled> PULL = Operation.post(
-                    "/published-images/pull", PublishedPull.class, Pulled.class,
+                    "/published-images/pull",
+                    PublishedPull.class,
+                    Pulled.class,
                     "Pull an image from a directory, a bucket or a web server.")
             .asJob();
 
@@ -32,7 +38,8 @@ public final class Distribution {
      * @param lazy whether to finish as soon as a VM can start, and to choose another name if the derived one is taken
      * @param archive a zip file on the node's host that is read instead of the repository
      */
-    public record PublishedPull(@Needed String address, String name, boolean trustedOnly, boolean lazy, String archive) {}
+    public record PublishedPull(
+            @Needed String address, String name, boolean trustedOnly, boolean lazy, String archive) {}
 
     /**
      * The result of pulling a published image.

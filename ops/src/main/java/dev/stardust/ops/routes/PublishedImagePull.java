@@ -1,45 +1,45 @@
 package dev.stardust.ops.routes;
 
-import java.util.ArrayList;
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.Blake3;
-import dev.stardust.cluster.registry.Change;
-import java.time.temporal.ChronoUnit;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.distribution.ClusterDownload;
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.registry.Compare;
-import dev.stardust.ops.resource.Distribution;
 import dev.stardust.chunk.distribution.Download;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.catalog.HostEntry;
-import java.io.IOException;
 import dev.stardust.chunk.distribution.ImageAddress;
 import dev.stardust.chunk.distribution.ImageChunks;
+import dev.stardust.chunk.distribution.ImageManifest;
+import dev.stardust.chunk.distribution.NameFile;
+import dev.stardust.chunk.distribution.Repository;
+import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.resource.Distribution;
+import dev.stardust.ops.resource.Distribution.Pulled;
+import dev.stardust.ops.resource.Images;
+import dev.stardust.vm.bundle.Signer;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.ImageLoad;
-import dev.stardust.chunk.distribution.ImageManifest;
 import dev.stardust.vm.catalog.ImageOrigin;
-import dev.stardust.ops.resource.Images;
-import java.time.Instant;
 import dev.stardust.vm.catalog.Json;
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.vm.catalog.KernelEntry;
 import dev.stardust.vm.catalog.Kind;
-import java.util.List;
-import dev.stardust.ops.member.Member;
-import dev.stardust.chunk.distribution.NameFile;
-import java.util.Objects;
-import dev.stardust.cluster.registry.Op;
-import java.util.Optional;
-import java.nio.file.Path;
 import dev.stardust.vm.catalog.Picture;
-import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.vm.image.PublishedImage;
-import dev.stardust.chunk.distribution.Repository;
-import dev.stardust.ops.member.Settings;
-import dev.stardust.vm.bundle.Signer;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import dev.stardust.ops.resource.Distribution.Pulled;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
 
 /** One pull of a published image: checks its signer, loads its chunks and registers it. Blocks. */
 final class PublishedImagePull {
@@ -72,7 +72,8 @@ final class PublishedImagePull {
         NameFile file = repository.resolve(address);
         checkSigner(file);
         ImageManifest manifest = repository.manifest(file.manifest());
-        PublishedImage image = PublishedImage.parse(manifest.config(), address.name()).adaptedTo(picture.kernels());
+        PublishedImage image =
+                PublishedImage.parse(manifest.config(), address.name()).adaptedTo(picture.kernels());
         Optional<ImageEntry> same = picture.find(Kind.IMAGES, name)
                 .filter(there -> there.manifest().equals(image.disk()) && Objects.equals(there.boot(), image.boot()));
         if (request.lazy() && same.isPresent()) {
@@ -83,11 +84,16 @@ final class PublishedImagePull {
         ImageChunks chunks = download.list(image.diskId(), image.bootFileIds(), image.bootSetId());
         List<ChunkId> all = chunks.all();
         ImageLoad load = loadsLazily(picture, download, chunks)
-                ? new ImageLoad(address.pinnedTo(file.manifest()).toString(), member.identity().hostId())
+                ? new ImageLoad(
+                        address.pinnedTo(file.manifest()).toString(),
+                        member.identity().hostId())
                 : null;
-        int needed = load == null ? all.size() : chunks.metadata().size() + chunks.bootFiles().size();
+        int needed = load == null
+                ? all.size()
+                : chunks.metadata().size() + chunks.bootFiles().size();
         ClusterDownload.load(download, member.chunks(), all.subList(0, needed), progress);
-        ImageOrigin origin = new ImageOrigin(source, Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), image.steps(), null);
+        ImageOrigin origin = new ImageOrigin(
+                source, Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), image.steps(), null);
         ImageEntry entry = new ImageEntry(image.disk(), chunks.sizeBytes(), image.sha256(), image.boot(), origin);
         member.catalog()
                 .change("registering image " + name, now -> registration(now, name, image, entry, load))
@@ -120,7 +126,8 @@ final class PublishedImagePull {
 
     private boolean isReplaceable(Picture picture, String name) {
         return picture.find(Kind.IMAGES, name)
-                .map(there -> there.origin() != null && source.equals(there.origin().source()))
+                .map(there ->
+                        there.origin() != null && source.equals(there.origin().source()))
                 .orElse(true);
     }
 
@@ -141,8 +148,10 @@ final class PublishedImagePull {
                 ? "not signed"
                 : "signed by " + file.signer() + ", a key that host " + settings.name() + " does not trust";
         if (settings.trustedOnly() || request.trustedOnly()) {
-            throw new ClusterException(ErrorCode.REFUSED, "cannot pull " + source + " with --trusted-only: it is " + problem
-                    + ". To trust a signer, add the signer's stardust-public-key line to " + trusted);
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot pull " + source + " with --trusted-only: it is " + problem
+                            + ". To trust a signer, add the signer's stardust-public-key line to " + trusted);
         }
         notes.add("warning: the image is " + problem);
     }
@@ -153,10 +162,12 @@ final class PublishedImagePull {
                 && request.archive() == null
                 && ImageAddress.isWeb(source)
                 && picture.allHaveLevel(HostEntry.STORAGE_LEVEL)
-                && download.rawBytes(download.missing(chunks.rest())) > settings.lazyFromBytes() / BundleRoutes.WEB_DIVISOR;
+                && download.rawBytes(download.missing(chunks.rest()))
+                        > settings.lazyFromBytes() / BundleRoutes.WEB_DIVISOR;
     }
 
-    private Change<Void> registration(Picture picture, String name, PublishedImage image, ImageEntry entry, ImageLoad load) {
+    private Change<Void> registration(
+            Picture picture, String name, PublishedImage image, ImageEntry entry, ImageLoad load) {
         requireReplaceable(picture, name);
         List<Compare> when = new ArrayList<>(List.of(picture.unchanged(Kind.IMAGES, name)));
         List<Op> then = new ArrayList<>(List.of(Kind.IMAGES.put(name, entry)));
@@ -165,11 +176,15 @@ final class PublishedImagePull {
             KernelEntry pulled = image.kernel();
             // An existing entry is rewritten, so that a concurrent removal of the kernel sees a conflict.
             when.add(picture.unchanged(Kind.KERNELS, kernel));
-            then.add(Kind.KERNELS.put(kernel, pulled == null
-                    ? picture.require(Kind.KERNELS, "kernel", kernel)
-                    : new KernelEntry(pulled.version(), pulled.image(), pulled.modules(), Names.printable(source))));
+            then.add(Kind.KERNELS.put(
+                    kernel,
+                    pulled == null
+                            ? picture.require(Kind.KERNELS, "kernel", kernel)
+                            : new KernelEntry(
+                                    pulled.version(), pulled.image(), pulled.modules(), Names.printable(source))));
         }
-        if (image.bootSet() != null && picture.find(Kind.FIRST_READS, image.disk()).isEmpty()) {
+        if (image.bootSet() != null
+                && picture.find(Kind.FIRST_READS, image.disk()).isEmpty()) {
             then.add(Kind.FIRST_READS.put(image.disk(), image.bootSet()));
         }
         if (load != null) {
@@ -182,8 +197,17 @@ final class PublishedImagePull {
 
     private Pulled result(String name, ImageEntry image, long chunks, long newChunks, long storedBytes) {
         JsonNode boot = image.boot() == null ? null : Json.tree(image.boot());
-        return new Pulled(name,
-                new Images.Imported(image.manifest(), image.sizeBytes(), image.sha256(), chunks, newChunks, storedBytes, boot, notes),
+        return new Pulled(
+                name,
+                new Images.Imported(
+                        image.manifest(),
+                        image.sizeBytes(),
+                        image.sha256(),
+                        chunks,
+                        newChunks,
+                        storedBytes,
+                        boot,
+                        notes),
                 repository.receivedBytes());
     }
 }

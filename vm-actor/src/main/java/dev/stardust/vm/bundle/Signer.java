@@ -1,9 +1,8 @@
 package dev.stardust.vm.bundle;
 
+import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.distribution.DistributionException;
 import dev.stardust.chunk.distribution.NameFile;
-import java.util.Optional;
-import dev.stardust.chunk.chunk.ChunkId;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -18,6 +17,7 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -93,7 +93,9 @@ public record Signer(String key, String name) {
             throw new DistributionException("the signature of the published image " + file.name()
                     + " is invalid, so its name file was modified or damaged: ask the publisher to push it again");
         }
-        return trusted.stream().filter(signer -> signer.key().equals(file.signer())).findFirst();
+        return trusted.stream()
+                .filter(signer -> signer.key().equals(file.signer()))
+                .findFirst();
     }
 
     private static boolean verify(byte[] key, byte[] message, byte[] signature) {

@@ -1,7 +1,7 @@
 package dev.stardust.vm.bundle;
 
-import dev.stardust.chunk.distribution.NameFile;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.distribution.NameFile;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -2,6 +2,7 @@ package dev.stardust.vm.catalog;
 
 import java.util.Collections;
 import java.util.Set;
+
 /**
  * A published image that VMs may use while its disk is still being downloaded, under the cluster state key {@code
  * image-loads/DISK}. DISK is the id of the disk's manifest.

@@ -1,27 +1,28 @@
 package dev.stardust.vm.image;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.Blake3;
-import dev.stardust.chunk.format.BuildStep;
 import dev.stardust.chunk.chunk.ChunkId;
-import java.util.Comparator;
 import dev.stardust.chunk.distribution.DistributionException;
-import dev.stardust.vm.spec.GuestSetup;
+import dev.stardust.chunk.format.BuildStep;
 import dev.stardust.vm.catalog.ImageBoot;
 import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.Json;
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.vm.catalog.KernelEntry;
 import dev.stardust.vm.catalog.Kernels;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.StoredFile;
+import dev.stardust.vm.spec.GuestSetup;
+import dev.stardust.vm.spec.Workload;
+import java.nio.charset.StandardCharsets;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import dev.stardust.vm.catalog.Picture;
-import java.nio.charset.StandardCharsets;
-import dev.stardust.vm.catalog.StoredFile;
 import java.util.stream.Stream;
-import dev.stardust.vm.spec.Workload;
+
 /**
  * The {@code config} section of a published image. It refers to no host resources, and has no field that an import
  * could not have set.
@@ -73,20 +74,24 @@ public record PublishedImage(
             return image;
         } catch (IllegalArgumentException e) {
             throw new DistributionException(
-                    "the settings of the published image " + name + " are invalid: ask the publisher to push it again", e);
+                    "the settings of the published image " + name + " are invalid: ask the publisher to push it again",
+                    e);
         }
     }
 
     private void validate() {
         require(is(disk, ID) && is(sha256, DIGEST) && (bootSet == null || is(bootSet, ID)));
         require(steps != null && steps.stream().allMatch(Objects::nonNull));
-        require(kernel == null || (boot != null && boot.own() == null && kernel.image() != null && is(kernel.version(), LINE)));
-        require(files().allMatch(file -> is(file.sha256(), DIGEST) && file.manifests().allMatch(id -> is(id, ID))));
+        require(kernel == null
+                || (boot != null && boot.own() == null && kernel.image() != null && is(kernel.version(), LINE)));
+        require(files().allMatch(
+                        file -> is(file.sha256(), DIGEST) && file.manifests().allMatch(id -> is(id, ID))));
         if (boot != null) {
             ImageBoot.Own own = boot.own();
             require(own == null || (own.image() != null && own.initrd() != null && is(own.version(), LINE)));
             require(boot.kernel() == null || kernel != null);
-            require(Stream.of(boot.root(), boot.rootType(), boot.init(), boot.args()).allMatch(text -> is(text, LINE)));
+            require(Stream.of(boot.root(), boot.rootType(), boot.init(), boot.args())
+                    .allMatch(text -> is(text, LINE)));
             if (boot.workload() != null) {
                 validate(boot.workload());
             }
@@ -95,8 +100,18 @@ public record PublishedImage(
 
     private static void validate(Workload given) {
         Integer signal = given.guest().stopSignal();
-        require(given.equals(new Workload(given.command(), given.variables(), given.folder(), given.user(), Map.of(),
-                false, false, null, null, given.entrypoint(), GuestSetup.stoppedBy(signal))));
+        require(given.equals(new Workload(
+                given.command(),
+                given.variables(),
+                given.folder(),
+                given.user(),
+                Map.of(),
+                false,
+                false,
+                null,
+                null,
+                given.entrypoint(),
+                GuestSetup.stoppedBy(signal))));
         require(signal == null || (signal >= 1 && signal <= MAX_SIGNAL));
         require(given.entrypoint() == null || given.entrypoint() >= 0);
         require(given.command().stream().allMatch(argument -> is(argument, TEXT)));
@@ -118,7 +133,9 @@ public record PublishedImage(
         if (boot != null && boot.own() != null) {
             return Stream.of(boot.own().image(), boot.own().initrd()).filter(Objects::nonNull);
         }
-        return kernel == null ? Stream.empty() : Stream.of(kernel.image(), kernel.modules()).filter(Objects::nonNull);
+        return kernel == null
+                ? Stream.empty()
+                : Stream.of(kernel.image(), kernel.modules()).filter(Objects::nonNull);
     }
 
     /**
@@ -134,7 +151,8 @@ public record PublishedImage(
             return withKernel(null, null);
         }
         String content = Json.write(files().toList());
-        String name = "pulled-" + Blake3.hash(content.getBytes(StandardCharsets.UTF_8)).hex().substring(0, 24);
+        String name = "pulled-"
+                + Blake3.hash(content.getBytes(StandardCharsets.UTF_8)).hex().substring(0, 24);
         return kernels.byName().entrySet().stream()
                 .filter(known -> known.getValue().image().equals(kernel.image())
                         && Objects.equals(known.getValue().modules(), kernel.modules()))
@@ -145,7 +163,8 @@ public record PublishedImage(
     }
 
     private PublishedImage withKernel(String name, KernelEntry missing) {
-        ImageBoot chosen = new ImageBoot(name, null, boot.root(), boot.rootType(), boot.init(), boot.args(), boot.workload());
+        ImageBoot chosen =
+                new ImageBoot(name, null, boot.root(), boot.rootType(), boot.init(), boot.args(), boot.workload());
         return new PublishedImage(disk, sha256, chosen, missing, bootSet, steps);
     }
 

@@ -33,6 +33,12 @@ final class BenchImages {
         return List.of(a, b, c, changed("d", b));
     }
 
+    /** Builds only image a. */
+    Path minbase() throws IOException {
+        Files.createDirectories(folder);
+        return debian("a", "");
+    }
+
     private Path debian(String name, String packages) throws IOException {
         Path image = folder.resolve(name);
         if (Files.exists(image)) {

@@ -112,6 +112,7 @@ public final class StoreCommand implements Callable<Integer> {
         all.put("guest-io", (folder, report) -> new GuestIoPart(folder, rounds).addTo(report));
         all.put("scale", ScalePart::run);
         all.put("mixed", (folder, report) -> new MixedPart(folder, cache(), bases).addTo(report));
+        all.put("pull", (folder, report) -> new PullPart(folder, rounds).addTo(report, new BenchImages(cache()).minbase()));
         all.put("tools", this::compareTools);
         return all;
     }
