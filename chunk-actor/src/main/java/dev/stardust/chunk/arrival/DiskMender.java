@@ -12,6 +12,7 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.Daemons;
 import java.io.IOException;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.BooleanSupplier;
@@ -25,6 +26,9 @@ import org.slf4j.LoggerFactory;
  */
 public final class DiskMender implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DiskMender.class);
+
+    /** The number of neighbouring extents that move together, about 4 MiB. */
+    private static final int WINDOW = 128;
 
     private final ChunkStore store;
     private final ChunkTier source;
@@ -72,9 +76,8 @@ public final class DiskMender implements AutoCloseable {
                     Manifest manifest = manifest(root);
                     IntStream.of(extents)
                             .filter(i -> i >= 0 && i < manifest.count())
-                            .mapToObj(manifest::id)
-                            .filter(underWay::add)
-                            .forEach(this::mend);
+                            .filter(i -> underWay.add(manifest.id(i)))
+                            .forEach(i -> mend(manifest.id(i), window(manifest, i)));
                 }
             } catch (IOException e) {
                 LOG.warn("cannot repair the damaged chunks of disk {}: {}", root, e.getMessage());
@@ -90,7 +93,28 @@ public final class DiskMender implements AutoCloseable {
         return last;
     }
 
-    private void mend(ChunkId id) {
+    private static List<ChunkId> window(Manifest manifest, int extent) {
+        int first = extent - extent % WINDOW;
+        return IntStream.range(first, Math.min(manifest.count(), first + WINDOW))
+                .mapToObj(manifest::id)
+                .toList();
+    }
+
+    /** A worker's sandbox does not allow a tier's directory that was added after the worker started. */
+    private void moveToMainDirectory(List<ChunkId> ids) throws IOException {
+        List<ChunkId> elsewhere =
+                ids.stream().filter(id -> !isInMainDirectory(id)).toList();
+        store.mover().move(elsewhere, SegmentDirectory.MAIN, maps::redirect);
+        for (ChunkId id : elsewhere) {
+            var unused = store.get(id); // The read keeps the chunk from moving back at once.
+        }
+    }
+
+    private boolean isInMainDirectory(ChunkId id) {
+        return store.mover().directoryOf(id).orElse(SegmentDirectory.MAIN) == SegmentDirectory.MAIN;
+    }
+
+    private void mend(ChunkId id, List<ChunkId> nearby) {
         try {
             var unused = store.get(id); // The read quarantines the chunk if it is damaged.
         } catch (IOException e) {
@@ -98,11 +122,11 @@ public final class DiskMender implements AutoCloseable {
                     "a guest is waiting for an unreadable chunk, fetching a replica from another host: {}",
                     e.getMessage());
         }
-        var unused =
-                source.bring(Set.of(id)).whenCompleteAsync((brought, failure) -> publishResult(id, failure), thread);
+        var unused = source.bring(Set.of(id))
+                .whenCompleteAsync((brought, failure) -> publishResult(id, nearby, failure), thread);
     }
 
-    private void publishResult(ChunkId id, Throwable failure) {
+    private void publishResult(ChunkId id, List<ChunkId> nearby, Throwable failure) {
         underWay.remove(id);
         if (failure != null && !hasRemote.getAsBoolean()) {
             LOG.error(
@@ -114,9 +138,8 @@ public final class DiskMender implements AutoCloseable {
             if (failure == null || hasRemote.getAsBoolean()) {
                 maps.redirect(Set.of(id));
             }
-            // The sandbox of a worker that is older than a tier's directory does not allow that directory.
-            if (store.mover().directoryOf(id).orElse(SegmentDirectory.MAIN) != SegmentDirectory.MAIN) {
-                store.mover().move(Set.of(id), SegmentDirectory.MAIN, maps::redirect);
+            if (!isInMainDirectory(id)) {
+                moveToMainDirectory(nearby);
             }
             MendNote.of(store.locateToKeep(id)).write(store.folder(), id);
         } catch (IOException e) {
