@@ -1,5 +1,14 @@
 package dev.stardust.chunk.ring;
 
+import java.util.BitSet;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.chunk.chunk.ChunkCodec;
+import dev.stardust.chunk.store.ChunkMissingException;
+import java.util.concurrent.CompletionException;
+import dev.stardust.chunk.chunk.CorruptChunkException;
+import java.io.IOException;
+import java.util.function.Predicate;
+import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.ChunkStore;
@@ -37,6 +46,9 @@ public final class ChunkNode implements AutoCloseable {
 
     /** With this many responses queued for a host, its further gets are rejected as busy. */
     static final int MAX_REPLIES = 8;
+
+    /** A chunk may be evicted between its fetch and its use. */
+    static final int FETCH_ATTEMPTS = 3;
 
     private static final int BLOCKING_THREADS = 4;
     private static final long SUSPECT_NS = TimeUnit.SECONDS.toNanos(10);
@@ -100,7 +112,67 @@ public final class ChunkNode implements AutoCloseable {
 
     /** Returns the tier below the hosts' stores. Internal: not part of the supported API. */
     public Optional<RemoteTier> remote() {
-        return Optional.ofNullable(remote);
+        return Optional.ofNullable(remote).filter(RemoteTier::isInUse);
+    }
+
+    /** Returns a test for the chunks whose first live owner is this host now. Internal: not part of the supported API. */
+    public Predicate<ChunkId> firstOwnerTest() {
+        HashRing now = currentRing();
+        BitSet shards = new BitSet();
+        for (int shard = 0; shard < HashRing.SHARDS; shard++) {
+            shards.set(shard, order(now, shard).indexOf(host) == 0);
+        }
+        return id -> shards.get(shardOf(id));
+    }
+
+    /** Returns this host's copy of a chunk if it is intact. Internal: not part of the supported API. */
+    public Optional<StoredChunk> readLocal(ChunkId id) throws IOException {
+        try {
+            Optional<StoredChunk> chunk = store.getStored(id);
+            if (chunk.isPresent()) {
+                try {
+                    ChunkCodec.verify(chunk.get());
+                } catch (CorruptChunkException e) {
+                    var unused = store.get(id); // Quarantines the chunk.
+                    throw e;
+                }
+            }
+            return chunk;
+        } catch (CorruptChunkException e) {
+            return Optional.empty();
+        }
+    }
+
+    /**
+     * Returns verified chunks from anywhere in the cluster, without adding those of other hosts to this host's store.
+     * Blocks. Internal: not part of the supported API.
+     */
+    public List<StoredChunk> read(List<ChunkId> ids) throws IOException {
+        Map<ChunkId, StoredChunk> found = new ConcurrentHashMap<>();
+        for (int attempt = 0; ; attempt++) {
+            for (ChunkId id : ids) {
+                if (!found.containsKey(id)) {
+                    readLocal(id).ifPresent(chunk -> found.put(id, chunk));
+                }
+            }
+            List<ChunkId> missing = ids.stream().filter(id -> !found.containsKey(id)).toList();
+            if (missing.isEmpty()) {
+                return ids.stream().map(found::get).toList();
+            }
+            if (attempt == FETCH_ATTEMPTS) {
+                throw new ChunkMissingException(missing.get(0));
+            }
+            try {
+                new FetchJob(this, missing, chunk -> {
+                            ChunkCodec.verify(chunk);
+                            found.put(chunk.id(), chunk);
+                        })
+                        .run()
+                        .join();
+            } catch (CompletionException e) {
+                throw new IOException(Causes.text(e), Causes.of(e));
+            }
+        }
     }
 
     /** The actor that serves other hosts. */
@@ -231,7 +303,7 @@ public final class ChunkNode implements AutoCloseable {
         return order;
     }
 
-    private boolean seemsAlive(String member) {
+    boolean seemsAlive(String member) {
         if (member.equals(host)) {
             return true;
         }

@@ -1,5 +1,8 @@
 package dev.stardust.chunk.ring;
 
+import dev.stardust.chunk.store.ChunkLocation;
+import java.util.Optional;
+import dev.stardust.chunk.store.TierLevel;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.StoredChunk;
@@ -33,7 +36,11 @@ final class FetchJob {
     private static final long RETRY_MS = 100;
     private static final long DEADLINE_TIMEOUTS = 6;
 
+    /** Stands for the remote tier among the hosts. */
+    private static final Target REMOTE = new Target("the bucket", true);
+
     private final ChunkNode node;
+    private final Receiver receiver;
 
     // Guarded by this.
     private final Set<ChunkId> wanted;
@@ -41,14 +48,22 @@ final class FetchJob {
     private final Map<String, List<ChunkId>> lacking = new HashMap<>();
     private long deadlineNs;
     private String lastProblem = "";
-    private boolean retryLater;
+    private String remoteProblem = "";
+private boolean retryLater;
     private int here;
     private int fetched;
     private long fetchedBytes;
 
     private record Target(String host, boolean anywhere) {}
 
-    FetchJob(ChunkNode node, Collection<ChunkId> ids) {
+    /** Verifies and keeps the chunks that other hosts send. The remote tier always adds its chunks to the store. */
+    @FunctionalInterface
+    interface Receiver {
+        void accept(StoredChunk chunk) throws IOException;
+    }
+
+    FetchJob(ChunkNode node, Collection<ChunkId> ids, Receiver receiver) {
+        this.receiver = receiver;
         this.node = node;
         this.wanted = new LinkedHashSet<>(ids);
         this.deadlineNs = nextDeadlineNs();
@@ -98,6 +113,10 @@ final class FetchJob {
         }
         List<CompletableFuture<Void>> lanes = new ArrayList<>();
         plan.forEach((target, ids) -> {
+            if (target.equals(REMOTE)) {
+                lanes.add(requestRemote(ids));
+                return;
+            }
             List<List<ChunkId>> batches = Batches.of(ids);
             for (int lane = 0; lane < LANES; lane++) {
                 lanes.add(lane(ring, target, batches, lane));
@@ -108,19 +127,67 @@ final class FetchJob {
 
     private Map<Target, List<ChunkId>> plan(HashRing ring) {
         Map<Target, List<ChunkId>> plan = new HashMap<>();
+boolean hasRemote = node.remote().isPresent();
         for (ChunkId id : wanted) {
             int shard = ChunkNode.shardOf(id);
             Set<String> done = asked.getOrDefault(id, Set.of());
             String next = node.order(ring, shard).stream()
                     .filter(host -> !host.equals(node.host()) && !done.contains(host))
                     .findFirst()
-                    .orElseThrow(() -> new ChunkTransferException("chunk " + id + " was not found on any host; asked "
-                            + (done.isEmpty() ? "no other host, because the cluster has none" : new TreeSet<>(done))
-                            + (lastProblem.isEmpty() ? "" : "; " + lastProblem)));
-            plan.computeIfAbsent(new Target(next, !ring.owns(next, shard)), key -> new ArrayList<>())
-                    .add(id);
+                    .orElse(null);
+            boolean asksRemote = hasRemote && !done.contains(REMOTE.host()) && (next == null || !node.seemsAlive(next));
+            if (next == null && !asksRemote) {
+                throw notFound(id, done);
+            }
+            plan.computeIfAbsent(asksRemote ? REMOTE : new Target(next, !ring.owns(next, shard)), key -> new ArrayList<>()).add(id);
         }
         return plan;
+    }
+
+    private ChunkTransferException notFound(ChunkId id, Set<String> hosts) {
+        if (!remoteProblem.isEmpty()) {
+            return new ChunkTransferException("chunk " + id + " is on no reachable host, and the bucket failed: " + remoteProblem);
+        }
+        return new ChunkTransferException("chunk " + id + " was not found on any host; asked "
+                + (hosts.isEmpty() ? "no other host, because the cluster has none" : new TreeSet<>(hosts))
+                + (lastProblem.isEmpty() ? "" : "; " + lastProblem));
+    }
+
+    private CompletableFuture<Void> requestRemote(List<ChunkId> ids) {
+        return node.remote()
+                .map(remote -> remote.bring(ids))
+                .orElseGet(() -> CompletableFuture.completedFuture(null))
+                .handleAsync((done, failure) -> {
+                    onRemoteDone(ids, failure);
+                    return null;
+                }, node.blocking());
+    }
+
+    private synchronized void onRemoteDone(List<ChunkId> ids, Throwable failure) {
+        if (failure != null) {
+            remoteProblem = Causes.text(failure);
+        }
+        deadlineNs = nextDeadlineNs();
+        Set<ChunkId> arrived = new HashSet<>();
+        try {
+            for (ChunkId id : ids) {
+                Optional<ChunkLocation> at = node.store().locate(id);
+                if (at.isPresent()) {
+                    arrived.add(id);
+                    fetchedBytes += at.get().storedLength();
+                }
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        fetched += arrived.size();
+        wanted.removeAll(arrived);
+        // After a partial success, the other chunks may have arrived too and been evicted again.
+        if (failure != null || arrived.isEmpty()) {
+            ids.forEach(id -> markAsked(id, REMOTE.host()));
+        }
+        // The owners have evicted these chunks, so they need no repair.
+        lacking.values().forEach(chunks -> chunks.removeAll(arrived));
     }
 
     /** Requests every LANES-th batch, sequentially. */
@@ -135,7 +202,8 @@ final class FetchJob {
 
     /** Requests one batch. Completes with whether to send this host more requests in this round. */
     private CompletableFuture<Boolean> request(HashRing ring, Target target, List<ChunkId> batch) {
-        return node.client()
+        long startNs = System.nanoTime();
+return node.client()
                 .get(target.host(), ring.epoch(), batch, target.anywhere())
                 .handleAsync(
                         (got, failure) -> {
@@ -144,6 +212,9 @@ final class FetchJob {
                                 return false;
                             }
                             onGot(target, got);
+                            if (!got.chunks().isEmpty()) {
+                                node.store().reads().record(TierLevel.PEERS, got.chunks().size(), System.nanoTime() - startNs);
+                            }
                             return true;
                         },
                         node.blocking());
@@ -163,7 +234,7 @@ final class FetchJob {
         Set<ChunkId> bad = new HashSet<>(got.missing());
         for (StoredChunk chunk : got.chunks()) {
             try {
-                node.store().put(chunk);
+                receiver.accept(chunk);
                 onTaken(chunk);
             } catch (CorruptChunkException e) {
                 LOG.warn("host {} sent a damaged chunk: {}", target.host(), e.getMessage());

@@ -73,23 +73,41 @@ final class RingSink implements ChunkSink {
      */
     @Override
     public int put(ChunkId id, ByteBuffer raw) throws IOException {
-        HashRing ring = node.currentRing();
-        int shard = ChunkNode.shardOf(id);
-        int copies = ring.owners(shard).size();
-        List<String> hosts = node.writeOrder(ring, shard).subList(0, copies);
-        boolean mine = hosts.contains(node.host());
-        if (mine && copies == 1) {
+        List<String> hosts = hostsFor(id);
+        if (hosts.equals(List.of(node.host()))) {
             return zstdLevel == node.store().zstdLevel() || node.store().has(id)
                     ? node.store().put(id, raw)
                     : node.store().put(heapCopy(ChunkCodec.encode(id, raw, zstdLevel)));
         }
-        Item item = new Item(stored(id, raw));
+        return replicate(stored(id, raw), hosts);
+    }
+
+    /** Verifies a chunk in its stored form, and queues it for replication. */
+    void put(StoredChunk chunk) throws IOException {
+        List<String> hosts = hostsFor(chunk.id());
+        if (hosts.equals(List.of(node.host()))) {
+            node.store().put(chunk);
+        } else {
+            ChunkCodec.verify(chunk);
+            replicate(heapCopy(chunk), hosts);
+        }
+    }
+
+    private List<String> hostsFor(ChunkId id) {
+        HashRing ring = node.currentRing();
+        int shard = ChunkNode.shardOf(id);
+        return node.writeOrder(ring, shard).subList(0, ring.owners(shard).size());
+    }
+
+    private int replicate(StoredChunk chunk, List<String> hosts) throws IOException {
+        boolean mine = hosts.contains(node.host());
+        Item item = new Item(chunk);
         int added = mine ? node.store().put(item.chunk) : 0;
         int length = item.chunk.bytes().remaining();
         flushUntil(() -> waitingBytes == 0 || waitingBytes + length <= MAX_WAITING_BYTES);
         List<Batch> full = new ArrayList<>();
         synchronized (this) {
-            if (waiting.putIfAbsent(id, item) != null) {
+            if (waiting.putIfAbsent(chunk.id(), item) != null) {
                 return 0;
             }
             waitingBytes += length;

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.ring;
 
+import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.manifest.Manifest;
@@ -20,7 +21,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Reads and writes the cluster's distributed chunk store from this host. A read copies the chunk into the local store.
  * It asks the shard's owners first and then all other hosts, because chunks move only some time after the hash ring
- * changes ({@link CopyPass}). A write goes to the owners; see {@link RingSink}.
+ * changes ({@link CopyPass}). The remote tier is asked before hosts that seem to be down.
+ * A write goes to the owners; see {@link RingSink}.
  *
  * <p>Read repair: an owner that lacked a chunk, or sent a damaged one, is afterwards offered a good copy.
  */
@@ -45,13 +47,13 @@ public final class RingTier implements ChunkTier {
     /** {@inheritDoc} It fails with a {@link ChunkTransferException}, or with the store's IOException. */
     @Override
     public CompletableFuture<FetchReport> bring(Collection<ChunkId> ids) {
-        return new FetchJob(node, ids).run();
+        return new FetchJob(node, ids, store::put).run();
     }
 
     @Override
     public byte[] fetch(ChunkId id) throws IOException {
         Optional<byte[]> here = read(id);
-        if (here.isEmpty()) {
+        for (int i = 0; here.isEmpty() && i < ChunkNode.FETCH_ATTEMPTS; i++) {
             await(List.of(id));
             here = read(id);
         }
@@ -86,6 +88,11 @@ public final class RingTier implements ChunkTier {
     @Override
     public int put(ChunkId id, ByteBuffer raw) throws IOException {
         return sink.put(id, raw);
+    }
+
+    /** Verifies a chunk in its stored form, and writes it. Internal: not part of the supported API. */
+    public void put(StoredChunk chunk) throws IOException {
+        sink.put(chunk);
     }
 
     @Override

@@ -1,5 +1,5 @@
 /**
- * Access to S3-compatible object stores.
+ * S3-compatible object stores: the client, the L4 tier, backups, and their garbage collection.
  *
  * <p>Internal: not part of the supported API.
  */

@@ -33,6 +33,11 @@ public interface RemoteTier {
      */
     Set<ChunkId> evictable(Collection<ChunkId> ids) throws IOException;
 
+    /** Returns whether the tier is configured or may hold chunks. Does not block. */
+    default boolean isInUse() {
+        return true;
+    }
+
     /** Does not block. */
     Status status();
 }

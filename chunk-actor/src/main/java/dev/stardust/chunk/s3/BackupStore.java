@@ -1,0 +1,155 @@
+package dev.stardust.chunk.s3;
+
+import java.util.ArrayList;
+import dev.stardust.chunk.chunk.ChunkCodec;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.store.ChunkSource;
+import java.util.Comparator;
+import dev.stardust.chunk.crypto.DataKey;
+import java.time.format.DateTimeFormatter;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import java.util.regex.Matcher;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import dev.stardust.chunk.chunk.StoredChunk;
+import java.util.LongSummaryStatistics;
+import java.time.ZoneOffset;
+import dev.stardust.chunk.manifest.Progress;
+/**
+ * Creates, reads and deletes the backups in a repository. A backup's object is written after its chunks, so a backup
+ * that is listed is complete. Methods block.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class BackupStore {
+    private static final DateTimeFormatter NAME =
+            DateTimeFormatter.ofPattern("uuuuMMdd-HHmmss-SSS", Locale.ROOT).withZone(ZoneOffset.UTC);
+    private static final Pattern KEY =
+            Pattern.compile(PackRepository.CLUSTERS + "([\\w-]{1,64})/backups/(\\d{8}-\\d{6}-\\d{3})\\.(plain|enc)");
+
+    /** A backup in a listing. Its name is its start time in UTC. */
+    public record Listed(String name, String cluster, boolean encrypted) {}
+
+    /** The stored size of a backup's chunks, and the part of it that the bucket lacked. */
+    public record Written(long bytes, long uploadedBytes) {}
+
+    /** Reads verified chunks from the cluster. */
+    @FunctionalInterface
+    public interface Source {
+        /** Returns all of these chunks, or fails. */
+        List<StoredChunk> read(List<ChunkId> ids) throws IOException;
+    }
+
+    private final PackRepository repository;
+
+    public BackupStore(PackRepository repository) {
+        this.repository = repository;
+    }
+
+    public static String nameAt(Instant time) {
+        return NAME.format(time);
+    }
+
+    /** Lists the backups of all clusters in a bucket, oldest first. */
+    public static List<Listed> listAll(Bucket bucket) throws IOException {
+        return list(bucket, PackRepository.CLUSTERS);
+    }
+
+    List<Listed> list() throws IOException {
+        return list(repository.bucket(), key(""));
+    }
+
+    private static List<Listed> list(Bucket bucket, String prefix) throws IOException {
+        return bucket.list(prefix).stream()
+                .map(item -> KEY.matcher(item.key()))
+                .filter(Matcher::matches)
+                .map(key -> new Listed(key.group(2), key.group(1), key.group().endsWith(Envelope.ENCRYPTED)))
+                .sorted(Comparator.comparing(Listed::name))
+                .toList();
+    }
+
+    /**
+     * Uploads the chunks that the bucket lacks, and then the backup. The caller must hold back garbage collection.
+     *
+     * @param progress receives the stored bytes that are done, and an estimate of the total
+     */
+    public Written create(String name, BucketBackup backup, Source source, CollectionFence fence, Progress progress)
+            throws IOException {
+        // Waiting for a collection would deadlock, because the collection may be waiting for this backup.
+        fence.revoke();
+        repository.refreshWithout(fence.read().condemned());
+        ChunkSource pieces = id -> ChunkCodec.decode(source.read(List.of(id)).get(0));
+        long total = ChunkBatches.forEach(backup, pieces, batch -> {});
+        LongSummaryStatistics done = new LongSummaryStatistics();
+        try (PackWriter writer = new PackWriter(repository)) {
+            ChunkBatches.forEach(backup, pieces, batch -> {
+                List<ChunkId> missing = new ArrayList<>();
+                for (ChunkId id : batch) {
+                    if (repository.index().contains(id)) {
+                        done.accept(repository.index().locate(id).get(0).length());
+                    } else {
+                        missing.add(id);
+                    }
+                }
+                for (StoredChunk chunk : source.read(missing)) {
+                    writer.add(chunk);
+                    done.accept(chunk.bytes().remaining());
+                }
+                progress.bytes(done.getSum(), Math.round(done.getAverage() * (double) total));
+            });
+            writer.flush();
+            write(name, backup);
+            return new Written(done.getSum(), writer.uploadedBytes());
+        }
+    }
+
+    private void write(String name, BucketBackup backup) throws IOException {
+        Optional<DataKey> key = repository.key();
+        String object = name + Envelope.suffix(key);
+        repository.bucket().put(key(object), Envelope.BACKUP.seal(object, backup.encode(), key));
+        if (!readObject(object).equals(Optional.of(backup))) {
+            throw new IOException(repository.bucket().url() + " did not store backup " + name + ": try again");
+        }
+    }
+
+    /** Returns a backup, or empty if it does not exist. */
+    public Optional<BucketBackup> find(String name) throws IOException {
+        // In this order, a backup is found even while it is being encrypted.
+        Optional<BucketBackup> plain = readObject(name + Envelope.PLAIN);
+        return plain.isPresent() ? plain : readObject(name + Envelope.ENCRYPTED);
+    }
+
+    public BucketBackup read(String name) throws IOException {
+        return find(name)
+                .orElseThrow(() -> new IOException("backup " + name + " is no longer in " + repository.bucket().url()));
+    }
+
+    private Optional<BucketBackup> readObject(String object) throws IOException {
+        Optional<byte[]> sealed = repository.bucket().get(key(object), BucketBackup.MAX_BYTES);
+        return sealed.isEmpty()
+                ? Optional.empty()
+                : Optional.of(BucketBackup.decode(Envelope.BACKUP.open(object, sealed.get(), repository.key())));
+    }
+
+    /** Rewrites a plain backup with the repository's key. */
+    void encrypt(String name) throws IOException {
+        Optional<BucketBackup> plain = readObject(name + Envelope.PLAIN);
+        if (plain.isPresent() && repository.key().isPresent()) {
+            write(name, plain.get());
+            repository.bucket().delete(key(name + Envelope.PLAIN));
+        }
+    }
+
+    /** Deletes a backup. Its chunks remain until the next garbage collection. */
+    public void delete(String name) throws IOException {
+        repository.bucket().delete(key(name + Envelope.PLAIN));
+        repository.bucket().delete(key(name + Envelope.ENCRYPTED));
+    }
+
+    private String key(String object) {
+        return repository.prefix() + "backups/" + object;
+    }
+}

@@ -1,0 +1,123 @@
+package dev.stardust.chunk.s3;
+
+import java.util.ArrayList;
+import java.util.concurrent.atomic.AtomicLong;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.ring.ChunkNode;
+import java.util.function.Consumer;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.store.Root;
+import java.util.Set;
+import dev.stardust.chunk.chunk.StoredChunk;
+import java.util.concurrent.TimeUnit;
+import dev.stardust.chunk.manifest.Progress;
+
+/**
+ * Copies the chunks of a restored backup, or of a former tier, to the hosts that own them. It then removes the
+ * repository from the cluster state. Its progress is in the cluster state, so any host can continue it.
+ */
+final class BucketDownload {
+    private static final long CHECKPOINT_NS = TimeUnit.SECONDS.toNanos(5);
+    private static final int CONCURRENT_BATCHES = 2;
+
+    private final ChunkNode node;
+    private final RingTier ring;
+    private final PackRepository repository;
+    private final BucketState state;
+    private final AtomicLong unreadable = new AtomicLong();
+    private BucketEntry entry;
+    private long visited;
+    private long visitedBytes;
+    private long checkpointNs = System.nanoTime();
+
+    BucketDownload(ChunkNode node, PackRepository repository, BucketState state, BucketEntry entry) {
+        this.node = node;
+        this.ring = node.tier();
+        this.repository = repository;
+        this.state = state;
+        this.entry = entry;
+    }
+
+    void run(Progress progress) throws IOException {
+        requireUnchanged(entry.isDownloading());
+boolean restores = entry.role() == BucketEntry.Role.RESTORING;
+        if (!restores) {
+            state.revoke(); // A collection would move chunks to packs that are not listed yet.
+        }
+        repository.refresh();
+        Root root = restores ? new BackupStore(repository).read(entry.backup()) : (pieces, needed) -> listAll(needed);
+        // Only a backup lists the same chunks each time.
+        long resumeAt = restores ? entry.downloaded() : 0;
+        long total = ChunkBatches.forEach(root, ring, batch -> {});
+        checkpoint(resumeAt, total);
+        try (Transfers batches = new Transfers(repository.threads(), CONCURRENT_BATCHES)) {
+            ChunkBatches.forEach(root, ring, batch -> {
+                count(batch);
+                if (visited > resumeAt) {
+                    batches.start(() -> copy(batch));
+                    progress.bytes(visitedBytes, Math.round((double) visitedBytes / visited * total));
+                    if (System.nanoTime() - checkpointNs > CHECKPOINT_NS) {
+                        batches.await();
+                        checkpoint(unreadable.get() == 0 ? visited : entry.downloaded(), total);
+                    }
+                }
+            });
+            batches.await();
+        }
+        ring.sync();
+        if (unreadable.get() > 0) {
+            throw new IOException(unreadable + " chunks are missing or damaged in " + entry.url()
+                    + ". To continue without them, run 'stardust cluster buckets detach --force URL'");
+        }
+        requireUnchanged(state.remove(entry));
+    }
+
+    private void listAll(Consumer<ChunkId> needed) throws IOException {
+        for (String pack : repository.listPacks()) {
+            repository.chunksIn(pack).forEach(needed);
+        }
+    }
+
+    private void count(List<ChunkId> batch) throws IOException {
+        visited += batch.size();
+        for (ChunkId id : batch) {
+            repository.index().locate(id).stream().findFirst().ifPresent(at -> visitedBytes += at.length());
+        }
+    }
+
+    /** A damaged chunk does not keep the others from being copied. */
+    private void copy(List<ChunkId> batch) throws IOException {
+        List<ChunkId> absent = new ArrayList<>();
+        for (ChunkId id : batch) {
+            Optional<StoredChunk> local = node.readLocal(id);
+            if (local.isPresent()) {
+                ring.put(local.get());
+            } else {
+                absent.add(id);
+            }
+        }
+        PackReader reader = new PackReader(repository, ring::put);
+        if (!reader.read(absent, Set.of()).isEmpty()) {
+            repository.refresh();
+            unreadable.addAndGet(reader.read(absent, Set.of()).size());
+        }
+    }
+
+    private void checkpoint(long done, long total) throws IOException {
+        ring.sync();
+        BucketEntry next = entry.withProgress(done, total);
+        requireUnchanged(state.replace(entry, next));
+        entry = next;
+        checkpointNs = System.nanoTime();
+    }
+
+    private void requireUnchanged(boolean unchanged) throws IOException {
+        if (!unchanged) {
+            throw new IOException("another host continues the download from " + entry.url()
+                    + ", or still has it as its --l4-url: see 'stardust cluster buckets ls'");
+        }
+    }
+}

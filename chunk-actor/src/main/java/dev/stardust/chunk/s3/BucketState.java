@@ -1,0 +1,147 @@
+package dev.stardust.chunk.s3;
+
+import dev.stardust.cluster.protocol.Causes;
+import java.util.stream.Collectors;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
+import java.util.function.Function;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.util.List;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.Registry;
+import dev.stardust.cluster.registry.RegistryState;
+import java.util.Set;
+import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.ops.resource.Uploads.State;
+import java.util.stream.Stream;
+import java.util.UUID;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Entry;
+/**
+ * The entries about buckets in the cluster state. They are JSON strings under {@code settings/}, which older nodes
+ * ignore. Methods that throw IOException block.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class BucketState implements CollectionFence {
+    public static final String PREFIX = "settings/bucket/";
+
+    /** The holder of the fence must renew it within this time, so that a crash does not block evictions. */
+    public static final long FENCE_TTL_MS = 30_000;
+
+    /** A write to this key tells the leader that a bucket has new garbage. */
+    public static final String GARBAGE = PREFIX + "garbage";
+
+    /** A write to this key asks the leader for a collection now, because a bucket has objects to encrypt. */
+    public static final String UNENCRYPTED = PREFIX + "unencrypted";
+
+    private static final String REPOSITORIES = PREFIX + "repositories/";
+    private static final String CONDEMNED = PREFIX + "condemned/";
+    private static final String FENCE = PREFIX + "fence";
+    private static final String FENCE_LEASE = "bucket-collection";
+
+    private final Registry registry;
+
+    BucketState(Registry registry) {
+        this.registry = registry;
+    }
+
+    /** Returns the repositories according to this node's copy of the cluster state. */
+    public List<BucketEntry> entries() {
+        return registry.now().under(REPOSITORIES).stream().map(entry -> BucketEntry.decode(text(entry))).toList();
+    }
+
+    /** Waits until {@link #entries} includes all earlier writes. */
+    public void catchUp() throws IOException {
+        await(registry.current());
+    }
+
+    /** Records a repository. A backup does not change the role of a repository that is already recorded. */
+    public void register(BucketEntry entry) throws IOException {
+        String key = REPOSITORIES + entry.name();
+        change(key, old -> old.equals(entry.encode()) || (!old.isEmpty() && entry.role() == BucketEntry.Role.BACKUP)
+                ? List.of()
+                : List.of(put(key, entry.encode())));
+    }
+
+    /** Returns false, and does nothing, if the recorded entry is not {@code expected}. */
+    boolean replace(BucketEntry expected, BucketEntry next) throws IOException {
+        String key = REPOSITORIES + expected.name();
+        return changeIf(key, expected.encode(), put(key, next.encode()));
+    }
+
+    /** Returns false, and does nothing, if the recorded entry is not {@code expected}. */
+    public boolean remove(BucketEntry expected) throws IOException {
+        String key = REPOSITORIES + expected.name();
+        return changeIf(key, expected.encode(), new Op.Delete(key));
+    }
+
+    /** Writes {@link #GARBAGE} or {@link #UNENCRYPTED}. */
+    public void signal(String key) throws IOException {
+        change(key, old -> List.of(put(key, UUID.randomUUID().toString())));
+    }
+
+    @Override
+    public State read() throws IOException {
+        RegistryState state = await(registry.current());
+        return new State(
+                state.get(FENCE).isPresent(),
+                state.under(CONDEMNED).stream().flatMap(entry -> Stream.of(text(entry).split(" "))).collect(Collectors.toSet()));
+    }
+
+    @Override
+    public void acquire(String collection) throws IOException {
+        change(FENCE, old -> List.of(
+                new Op.LeaseRenew(FENCE_LEASE, FENCE_TTL_MS), new Op.Put(FENCE, '"' + collection + '"', FENCE_LEASE)));
+    }
+
+    public void renew(String collection) throws IOException {
+        changeIf(FENCE, collection, new Op.LeaseRenew(FENCE_LEASE, FENCE_TTL_MS));
+    }
+
+    public void release(String collection) throws IOException {
+        changeIf(FENCE, collection, new Op.Delete(FENCE));
+    }
+
+    @Override
+    public void revoke() throws IOException {
+        change(FENCE, holder -> holder.isEmpty() ? List.of() : List.of(new Op.Delete(FENCE)));
+    }
+
+    @Override
+    public boolean condemn(String collection, BucketUrl bucket, Set<String> packs) throws IOException {
+        return changeIf(FENCE, collection, put(CONDEMNED + Sha256.of(bucket.toString()), String.join(" ", packs)));
+    }
+
+    private boolean changeIf(String key, String expected, Op op) throws IOException {
+        return change(key, text -> text.equals(expected) ? List.of(op) : List.of());
+    }
+
+    /** Commits the operations for a key's current text, which is empty for no entry. Returns whether there were any. */
+    private boolean change(String key, Function<String, List<Op>> decide) throws IOException {
+        return await(registry.change("updating the state of the buckets", state -> {
+            List<Op> ops = decide.apply(state.get(key).map(BucketState::text).orElse(""));
+            return new Change<>(List.of(state.unchanged(key)), ops, !ops.isEmpty());
+        }));
+    }
+
+    private static Op put(String key, String text) {
+        return new Op.Put(key, '"' + text + '"');
+    }
+
+    private static String text(Entry entry) {
+        return entry.value().replace("\"", "");
+    }
+
+    private static <T> T await(CompletionStage<T> stage) throws IOException {
+        try {
+            return stage.toCompletableFuture().get();
+        } catch (ExecutionException e) {
+            throw new IOException(Causes.text(e), e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException("the node is shutting down");
+        }
+    }
+}

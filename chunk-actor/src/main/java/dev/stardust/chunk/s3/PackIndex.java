@@ -1,0 +1,120 @@
+package dev.stardust.chunk.s3;
+
+import java.util.BitSet;
+import dev.stardust.chunk.chunk.ChunkId;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import dev.stardust.chunk.s3.PackFormat.Location;
+
+/** Maps chunks to their locations in the known packs of a repository. A chunk may be in several packs. Thread safe. */
+final class PackIndex implements AutoCloseable {
+    // A value of the table holds, from its lowest bit: length, offset, pack number, and the damage flag.
+    private static final int LENGTH_BITS = 17;
+    private static final int OFFSET_BITS = 24;
+    private static final long DAMAGED = Long.MIN_VALUE;
+
+    private final IdTable table = new IdTable();
+    private final Map<Integer, String> names = new HashMap<>();
+    private final BitSet numbers = new BitSet();
+    private final Map<String, Integer> sizes = new TreeMap<>();
+    private long losses;
+    private boolean closed;
+
+    synchronized void add(String pack, List<Location> locations) {
+        if (closed || locations.isEmpty() || sizes.putIfAbsent(pack, locations.get(locations.size() - 1).end()) != null) {
+            return;
+        }
+        int number = numbers.nextClearBit(0);
+        numbers.set(number);
+        names.put(number, pack);
+        for (Location at : locations) {
+            table.add(at.id(), ((((long) number << OFFSET_BITS) | at.offset()) << LENGTH_BITS) | at.length());
+        }
+    }
+
+    synchronized void remove(Set<String> packs) {
+        if (!closed && sizes.keySet().removeAll(packs)) {
+            names.values().removeAll(packs);
+            numbers.clear();
+            names.keySet().forEach(numbers::set);
+            table.retain(value -> numbers.get(number(value)));
+            losses++;
+        }
+    }
+
+    /** Returns a chunk's locations, the preferred one first. */
+    synchronized List<Location> locate(ChunkId id) throws IOException {
+        if (closed) {
+            throw new IOException("the node is shutting down");
+        }
+        List<Long> values = table.get(id);
+        values.sort(Comparator.comparing(PackIndex::isDamaged).thenComparing(value -> names.get(number(value))));
+        return values.stream().map(value -> location(id, value)).toList();
+    }
+
+    /** Returns whether the chunk has a copy that is not known to be damaged. */
+    synchronized boolean contains(ChunkId id) {
+        return !table.get(id).stream().allMatch(PackIndex::isDamaged);
+    }
+
+    /** A damaged copy is replaced only once, so that a server that corrupts every read does not fill the bucket. */
+    synchronized boolean needsUpload(long fingerprint) {
+        List<Long> values = table.getByFingerprint(fingerprint);
+        return values.isEmpty() || (values.size() == 1 && isDamaged(values.get(0)));
+    }
+
+    synchronized void setDamaged(Location at, boolean damaged) {
+        table.update(at.id(), value -> {
+            if (isDamaged(value) == damaged || !location(at.id(), value).equals(at)) {
+                return value;
+            }
+            losses += damaged ? 1 : 0;
+            return value ^ DAMAGED;
+        });
+    }
+
+    /** Returns a number that changes whenever a chunk may need to be uploaded again. */
+    synchronized long losses() {
+        return losses;
+    }
+
+    /** Returns the size of each pack, sorted by name. */
+    synchronized Map<String, Integer> packs() {
+        return new TreeMap<>(sizes);
+    }
+
+    synchronized long chunks() {
+        return table.size();
+    }
+
+    synchronized long bytes() {
+        return sizes.values().stream().mapToLong(Integer::longValue).sum();
+    }
+
+    private Location location(ChunkId id, long value) {
+        return new Location(
+                id,
+                names.get(number(value)),
+                (int) (value >>> LENGTH_BITS) & ((1 << OFFSET_BITS) - 1),
+                (int) value & ((1 << LENGTH_BITS) - 1));
+    }
+
+    private static int number(long value) {
+        return (int) ((value & ~DAMAGED) >>> (LENGTH_BITS + OFFSET_BITS));
+    }
+
+    private static boolean isDamaged(long value) {
+        return (value & DAMAGED) != 0;
+    }
+
+    @Override
+    public synchronized void close() {
+        closed = true;
+        table.close();
+    }
+}

@@ -1,0 +1,238 @@
+package dev.stardust.chunk.s3;
+
+import java.util.Arrays;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
+import dev.stardust.chunk.chunk.ChunkCodec;
+import dev.stardust.chunk.chunk.ChunkId;
+import java.util.Collection;
+import java.util.stream.Collectors;
+import dev.stardust.chunk.crypto.DataKey;
+import java.util.concurrent.Executor;
+import java.util.HexFormat;
+import java.io.IOException;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+import java.util.TreeSet;
+import dev.stardust.chunk.s3.PackFormat.Location;
+import dev.stardust.chunk.s3.BucketHealth.Activity;
+import java.util.random.RandomGenerator;
+/**
+ * The packs of one cluster in a bucket, below {@code clusters/ID/}. The bucket is the only record of them: a node builds
+ * its index from a listing, so a crash leaves nothing to repair. Thread safe; methods block.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class PackRepository implements AutoCloseable {
+    static final String CLUSTERS = "clusters/";
+
+    private static final int CONCURRENT_INDEX_READS = 8;
+
+    /** Supplies the cluster's key; empty if the cluster is not encrypted. */
+    @FunctionalInterface
+    public interface KeySource {
+        Optional<DataKey> get() throws IOException;
+    }
+
+    private final Bucket bucket;
+    private final String cluster;
+    private final KeySource keys;
+    private final Executor threads;
+    private final RandomGenerator random;
+    private final PackIndex index = new PackIndex();
+    private final BucketHealth health = new BucketHealth();
+    private final AtomicLong listings = new AtomicLong();
+
+    // Guarded by this.
+    private Set<String> condemned = Set.of();
+    private boolean isCurrent;
+    private IOException listingFailure;
+
+    public PackRepository(Bucket bucket, String cluster, KeySource keys, Executor threads, RandomGenerator random) {
+        this.bucket = bucket;
+        this.cluster = cluster;
+        this.keys = keys;
+        this.threads = threads;
+        this.random = random;
+    }
+
+    /** Updates the index from a listing that starts after this call. Concurrent callers share a listing. */
+    void refresh() throws IOException {
+        long earlier = listings.get();
+        synchronized (this) {
+            if (listings.get() == earlier || (!isCurrent && listingFailure == null)) {
+                load();
+            } else if (listingFailure != null) {
+                throw new IOException(listingFailure.getMessage(), listingFailure);
+            }
+        }
+    }
+
+    /**
+     * Updates the index unless it already reflects these condemned packs, and with them all earlier deletions. Returns
+     * whether it did.
+     */
+    synchronized boolean exclude(Set<String> packs) throws IOException {
+        if (isCurrent && condemned.containsAll(packs)) {
+            return false;
+        }
+        condemned = Stream.concat(condemned.stream(), packs.stream()).collect(Collectors.toSet());
+        Set<String> listed = load();
+        // Another thread may have read a newer state, so only packs that are gone can be forgotten.
+        condemned = condemned.stream()
+                .filter(pack -> packs.contains(pack) || listed.contains(pack))
+                .collect(Collectors.toSet());
+        return true;
+    }
+
+    /** Updates the index, and leaves these condemned packs out. */
+    void refreshWithout(Set<String> packs) throws IOException {
+        if (!exclude(packs)) {
+            refresh();
+        }
+    }
+
+    private Set<String> load() throws IOException {
+        listings.incrementAndGet();
+        isCurrent = false;
+        listingFailure = null;
+        Set<String> obsolete = index.packs().keySet();
+        AtomicReference<String> unreadable = new AtomicReference<>("");
+        try (Transfers reads = new Transfers(threads, CONCURRENT_INDEX_READS)) {
+            Set<String> listed = listPacks();
+            for (String pack : listed) {
+                if (!condemned.contains(pack) && !obsolete.remove(pack)) {
+                    reads.start(() -> loadIndex(pack, unreadable));
+                }
+            }
+            reads.await();
+            index.remove(obsolete);
+            health.report(Activity.INDEX, unreadable.get());
+            isCurrent = true;
+            return listed;
+        } catch (IOException e) {
+            listingFailure = e;
+            throw e;
+        }
+    }
+
+    /** An unreadable pack does not block the others. It is never deleted, and each refresh tries it again. */
+    private void loadIndex(String pack, AtomicReference<String> unreadable) throws IOException {
+        Optional<byte[]> sealed = read(pack, 0, PackFormat.indexBytes(pack));
+        try {
+            if (sealed.isPresent()) {
+                index.add(pack, PackFormat.readIndex(pack, sealed.get(), key()));
+            }
+        } catch (IOException e) {
+            unreadable.set(e.getMessage());
+        }
+    }
+
+    Set<String> listPacks() throws IOException {
+        return health.track(Activity.LIST, () -> bucket.list(packKey(""))).stream()
+                .map(item -> item.key().substring(packKey("").length()))
+                .filter(PackFormat::isName)
+                .collect(Collectors.toCollection(TreeSet::new));
+    }
+
+    /** Lists the bucket, and returns the size of this cluster's unencrypted packs and backups. */
+    long plainBytes() throws IOException {
+        return health.track(Activity.LIST, () -> bucket.list(prefix())).stream()
+                .filter(item -> item.key().endsWith(Envelope.PLAIN))
+                .mapToLong(Bucket.Item::bytes)
+                .sum();
+    }
+
+    List<ChunkId> chunksIn(String pack) throws IOException {
+        byte[] sealed = read(pack, 0, PackFormat.indexBytes(pack))
+                .orElseThrow(() -> new IOException("pack " + pack + " was deleted from " + bucket.url()));
+        return PackFormat.readIndex(pack, sealed, key()).stream().map(Location::id).toList();
+    }
+
+    Optional<byte[]> read(String pack, int offset, int length) throws IOException {
+        return health.track(Activity.READ, () -> bucket.get(packKey(pack), offset, length));
+    }
+
+    /** Returns a chunk's verified, uncompressed bytes. */
+    public byte[] fetch(ChunkId id) throws IOException {
+        AtomicReference<byte[]> raw = new AtomicReference<>();
+        new PackReader(this, chunk -> raw.set(ChunkCodec.decode(chunk))).readAll(List.of(id));
+        return raw.get();
+    }
+
+    /**
+     * Returns the chunks that a host may delete, after reading them back. The caller must hold back garbage collection
+     * from before this call until it has deleted them.
+     */
+    public Set<ChunkId> evictable(Collection<ChunkId> ids, CollectionFence fence) throws IOException {
+        CollectionFence.State state = fence.read();
+        if (state.held()) {
+            return Set.of();
+        }
+        exclude(state.condemned());
+        Set<ChunkId> verified = new LinkedHashSet<>(ids);
+        verified.removeAll(new PackReader(this, ChunkCodec::verify).read(ids, state.condemned()));
+        return verified;
+    }
+
+    PackFormat.Builder newPack() throws IOException {
+        HexFormat hex = HexFormat.of();
+        return new PackFormat.Builder(hex.toHexDigits(random.nextLong()) + hex.toHexDigits(random.nextLong()), key());
+    }
+
+    /**
+     * Uploads a pack.
+     *
+     * <p>A collection may delete the pack before the response arrives. The index then lists a pack that is gone until
+     * the next refresh, so evictions read their chunks back, and a backup uses a repository of its own.
+     */
+    void upload(PackFormat.Builder pack) throws IOException {
+        String name = pack.name();
+        byte[] bytes = pack.finish();
+        health.track(Activity.WRITE, () -> {
+            bucket.put(packKey(name), bytes, pack.size());
+            return null;
+        });
+        index.add(name, PackFormat.readIndex(name, Arrays.copyOf(bytes, PackFormat.indexBytes(name)), key()));
+    }
+
+    void delete(String pack) throws IOException {
+        bucket.delete(packKey(pack));
+    }
+
+    private String packKey(String pack) {
+        return prefix() + "packs/" + pack;
+    }
+
+    String prefix() {
+        return CLUSTERS + cluster + "/";
+    }
+
+    Optional<DataKey> key() throws IOException {
+        return keys.get();
+    }
+
+    Bucket bucket() {
+        return bucket;
+    }
+
+    PackIndex index() {
+        return index;
+    }
+
+    BucketHealth health() {
+        return health;
+    }
+
+    Executor threads() {
+        return threads;
+    }
+
+    @Override
+    public void close() {
+        index.close();
+    }
+}
