@@ -81,6 +81,20 @@ class ArchitectureTest {
             .dependOnClassesThat()
             .resideInAnyPackage(PEKKO, RATIS);
 
+    static final ArchRule ONLY_THE_S3_CLIENT_USES_THE_AWS_SDK = noClasses()
+            .that()
+            .haveNameNotMatching("dev.stardust.chunk.s3.(Sdk.*|S3Credentials)")
+            .should()
+            .dependOnClassesThat()
+            .resideInAPackage("software.amazon..");
+
+    static final ArchRule VMS_USE_NO_BUCKET = noClasses()
+            .that()
+            .resideInAnyPackage("dev.stardust.vm..", "dev.stardust.migration..", "dev.stardust.chunk.volume..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAPackage("dev.stardust.chunk.s3..");
+
     static final ArchRule THE_CLIENT_USES_ONLY_JACKSON = noClasses()
             .that()
             .resideInAPackage("dev.stardust.ops.client")
@@ -120,6 +134,8 @@ class ArchitectureTest {
                                     "dev.stardust.chunk.store..",
                                     // Proxies and private certificate authorities.
                                     "dev.stardust.chunk.http..",
+                                    // Parses bucket URLs.
+                                    "dev.stardust.chunk.s3..",
                                     // The token and the lock in a node's data directory.
                                     "dev.stardust.vm.layout..",
                                     // Backups.

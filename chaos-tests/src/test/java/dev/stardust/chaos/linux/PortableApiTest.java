@@ -97,7 +97,7 @@ class PortableApiTest {
                         .replace("UPLOAD", upload));
         for (String path : api.uncheckedReads()) {
             // The other tests and soak tests of this class cover these routes.
-            if (!path.matches(".*/(stream|drain)|/vms/.*/memory.*")) {
+            if (!path.matches(".*/(stream|drain|backups)|/vms/.*/memory.*")) {
                 api.ok("GET " + path.replaceAll("\\{\\w+}", "api"));
             }
         }

@@ -58,7 +58,7 @@ public final class BackupStore {
         return list(bucket, PackRepository.CLUSTERS);
     }
 
-    List<Listed> list() throws IOException {
+    public List<Listed> list() throws IOException {
         return list(repository.bucket(), key(""));
     }
 

@@ -24,7 +24,11 @@ public interface Bucket {
      * @throws IllegalArgumentException if the URL is invalid
      */
     static Bucket open(String url, Map<String, String> environment, Path data) {
-        BucketUrl parsed = BucketUrl.parse(url, environment);
+        return open(BucketUrl.parse(url, environment), environment, data);
+    }
+
+    /** Opens a bucket whose server is already chosen. */
+    static Bucket open(BucketUrl parsed, Map<String, String> environment, Path data) {
         return new SdkBucket(
                 parsed, new S3Credentials(parsed.bucket(), environment, data), new HttpAccess(environment, data));
     }

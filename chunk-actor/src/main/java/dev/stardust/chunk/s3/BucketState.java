@@ -30,8 +30,7 @@ public final class BucketState implements CollectionFence {
     /** The holder of the fence must renew it within this time, so that a crash does not block evictions. */
     public static final long FENCE_TTL_MS = 30_000;
 
-    /** A write to this key tells the leader that a bucket has new garbage. */
-    public static final String GARBAGE = PREFIX + "garbage";
+    
 
     /** A write to this key asks the leader for a collection now, because a bucket has objects to encrypt. */
     public static final String UNENCRYPTED = PREFIX + "unencrypted";
@@ -77,9 +76,8 @@ public final class BucketState implements CollectionFence {
         return changeIf(key, expected.encode(), new Op.Delete(key));
     }
 
-    /** Writes {@link #GARBAGE} or {@link #UNENCRYPTED}. */
-    public void signal(String key) throws IOException {
-        change(key, old -> List.of(put(key, UUID.randomUUID().toString())));
+    void requestEncryption() throws IOException {
+        change(UNENCRYPTED, old -> List.of(put(UNENCRYPTED, UUID.randomUUID().toString())));
     }
 
     @Override

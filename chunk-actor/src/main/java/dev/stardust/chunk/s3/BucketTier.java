@@ -137,7 +137,12 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
 
     /** Returns the repositories that may have the only copy of a chunk. */
     private List<BucketEntry> sources() {
-        return Stream.concat(Stream.ofNullable(tier), state.entries().stream().filter(BucketEntry::isSource)).distinct().toList();
+        return all().stream().filter(BucketEntry::isSource).toList();
+    }
+
+    /** Returns this host's L4 and the repositories in the cluster state. */
+    public List<BucketEntry> all() {
+        return Stream.concat(Stream.ofNullable(tier), state.entries().stream()).distinct().toList();
     }
 
     @Override
@@ -272,7 +277,7 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
                 long bytes = repository(entry).plainBytes();
                 plainBytes.put(entry.url(), bytes);
                 if (bytes > 0 && !state.read().held()) {
-                    state.signal(BucketState.UNENCRYPTED);
+                    state.requestEncryption();
                     pollsToSkip = 1;
                 }
             }

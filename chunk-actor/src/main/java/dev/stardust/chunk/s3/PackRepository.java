@@ -48,7 +48,8 @@ public final class PackRepository implements AutoCloseable {
 
     // Guarded by this.
     private Set<String> condemned = Set.of();
-    private boolean isCurrent;
+    private long exclusions;
+private boolean isCurrent;
     private IOException listingFailure;
 
     public PackRepository(Bucket bucket, String cluster, KeySource keys, Executor threads, RandomGenerator random) {
@@ -80,7 +81,8 @@ public final class PackRepository implements AutoCloseable {
             return false;
         }
         condemned = Stream.concat(condemned.stream(), packs.stream()).collect(Collectors.toSet());
-        Set<String> listed = load();
+        exclusions++;
+Set<String> listed = load();
         // Another thread may have read a newer state, so only packs that are gone can be forgotten.
         condemned = condemned.stream()
                 .filter(pack -> packs.contains(pack) || listed.contains(pack))
@@ -183,20 +185,25 @@ public final class PackRepository implements AutoCloseable {
         return new PackFormat.Builder(hex.toHexDigits(random.nextLong()) + hex.toHexDigits(random.nextLong()), key());
     }
 
-    /**
-     * Uploads a pack.
-     *
-     * <p>A collection may delete the pack before the response arrives. The index then lists a pack that is gone until
-     * the next refresh, so evictions read their chunks back, and a backup uses a repository of its own.
-     */
+    
     void upload(PackFormat.Builder pack) throws IOException {
         String name = pack.name();
         byte[] bytes = pack.finish();
+        long earlier;
+        synchronized (this) {
+            earlier = exclusions;
+        }
         health.track(Activity.WRITE, () -> {
             bucket.put(packKey(name), bytes, pack.size());
             return null;
         });
-        index.add(name, PackFormat.readIndex(name, Arrays.copyOf(bytes, PackFormat.indexBytes(name)), key()));
+        synchronized (this) {
+            if (exclusions == earlier) {
+                index.add(name, PackFormat.readIndex(name, Arrays.copyOf(bytes, PackFormat.indexBytes(name)), key()));
+            } else {
+                load(); // A collection may have condemned the pack before the response arrived.
+            }
+        }
     }
 
     void delete(String pack) throws IOException {

@@ -1,5 +1,7 @@
 package dev.stardust.ops.api;
 
+import dev.stardust.ops.resource.Buckets;
+import dev.stardust.ops.resource.Distribution;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -47,6 +49,7 @@ final class OpenApi {
     /** The classes whose constants name the operations: {@code Vms.SHUT_DOWN} has the id {@code vmsShutDown}. */
     private static final List<Class<?>> RESOURCES = List.of(
             Api.class,
+            Buckets.class,
             Bundles.class,
             Checks.class,
             Clusters.class,

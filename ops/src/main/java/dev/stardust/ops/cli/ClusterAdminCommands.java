@@ -30,6 +30,10 @@ final class ClusterAdminCommands {
 
     private ClusterAdminCommands() {}
 
+    private static boolean looksLikeBucket(Path file) {
+        return file.toString().contains("s3:/");
+    }
+
     @Command(
             name = "token",
             mixinStandardHelpOptions = true,
@@ -94,23 +98,39 @@ final class ClusterAdminCommands {
             name = "backup",
             mixinStandardHelpOptions = true,
             description = {
-                "Back up the cluster state to a file.",
-                "The backup records the names and locations of everything in the cluster. It does not"
+                "Back up the cluster to a bucket, or its state to a file.",
+                "A backup to a bucket is incremental, and includes images, snapshots, volumes and VM disks.",
+                "A backup file records the names and locations of everything in the cluster. It does not"
                         + " contain disk or memory data (chunks), or the cluster key that persistent memory needs: back"
                         + " up keys/ of one data directory separately."
             },
-            footer = "stardust cluster backup cluster.backup")
+            footer = {"stardust cluster backup --to s3://acme/prod", "stardust cluster backup cluster.backup"})
     static final class Backup implements Callable<Integer> {
         @Mixin
         private NodeOptions node;
 
         @Parameters(
                 paramLabel = "FILE",
-                description = "Backup file to write. An existing file is replaced only if it is empty or a backup.")
+                arity = "0..1",
+description = "Backup file to write. An existing file is replaced only if it is empty or a backup.")
         private Path file;
+
+        @Option(names = "--to", paramLabel = "URL", description = "Back up to s3://BUCKET/PREFIX. Append ?endpoint=URL or ?region=REGION (default:"
+                + " $AWS_ENDPOINT_URL, $AWS_REGION).")
+        private String bucket;
+
+        @Option(names = "--partial", description = "With --to, skip VMs and volumes that cannot be read, such as those of a dead host.")
+        private boolean partial;
 
         @Override
         public Integer call() throws IOException {
+            if ((file == null) == (bucket == null) || (file != null && (partial || looksLikeBucket(file)))) {
+                throw new CliException(CliException.USAGE, "pass either FILE or --to s3://BUCKET/PREFIX [--partial]");
+            }
+            if (bucket != null) {
+                BucketCommands.backUp(node.client(), bucket, partial);
+                return 0;
+            }
             if (file.toString().equals("-") || (Files.isRegularFile(file) && Files.size(file) > 0 && !isBackup(file))) {
                 throw new CliException(
                         CliException.USAGE,
@@ -203,6 +223,22 @@ final class ClusterAdminCommands {
         @Option(names = "--dry-run", description = "Show what would be done, and change nothing.")
         boolean dryRun;
 
+        private void confirm() throws IOException {
+            if (!yes && !Confirmation.isGiven("Continue?")) {
+                throw new CliException(CliException.REFUSED, "cancelled, nothing was changed: pass --yes to skip the confirmation");
+            }
+        }
+
+        int restoreFromBucket(String url, String backup, boolean waits) throws IOException {
+            ApiClient client = node.client();
+            String name = BucketCommands.previewRestore(client, url, backup);
+            if (!dryRun) {
+                confirm();
+                BucketCommands.restore(client, url, name, waits);
+            }
+            return 0;
+        }
+
         int rebuild(Clusters.Backup backup) throws IOException {
             ApiClient client = node.client();
             Clusters.Recovery plan = Jobs.result(client, Clusters.RECOVER, new Clusters.Recover(false, backup), "");
@@ -227,10 +263,7 @@ final class ClusterAdminCommands {
             if (dryRun) {
                 return 0;
             }
-            if (!yes && !Confirmation.isGiven("Continue?")) {
-                throw new CliException(
-                        CliException.REFUSED, "cancelled, nothing was changed: pass --yes to skip the confirmation");
-            }
+            confirm();
             Clusters.Recovery made = Jobs.result(client, Clusters.RECOVER, new Clusters.Recover(true, backup), "");
             CliContext.current()
                     .out()
@@ -261,10 +294,10 @@ final class ClusterAdminCommands {
     @Command(
             name = "restore",
             mixinStandardHelpOptions = true,
-            description = {"Replace the cluster state with a backup.", "Running VMs keep running."},
-            footer = "stardust cluster restore cluster.backup")
+            description = {"Restore a backup from a bucket or from a file.", "A backup from a bucket is added to a new cluster, and its VMs start while the data is still being downloaded.", "A backup file replaces the state of the cluster that wrote it. Running VMs keep running."},
+ footer = {"stardust cluster restore --from s3://acme/prod", "stardust cluster restore cluster.backup"})
     static final class Restore extends RebuildCommand {
-        @Parameters(paramLabel = "FILE", description = "Backup file from 'stardust cluster backup'.")
+        @Parameters(paramLabel = "FILE", arity = "0..1", description = "Backup file from 'stardust cluster backup'.")
         private Path file;
 
         @Option(
@@ -274,8 +307,24 @@ final class ClusterAdminCommands {
                         + " the backup into this data directory, and the node restores it at its next start.")
         private Path data;
 
+        @Option(names = "--from", paramLabel = "URL", description = "Restore from s3://BUCKET/PREFIX. Append ?endpoint=URL or ?region=REGION (default:"
+                + " $AWS_ENDPOINT_URL, $AWS_REGION).")
+        private String bucket;
+
+        @Option(names = "--backup", paramLabel = "NAME", description = "With --from, restore this backup (default: the latest).")
+        private String name;
+
+        @Option(names = "--wait", description = "With --from, wait until all data is downloaded.")
+        private boolean waits;
+
         @Override
         public Integer call() throws IOException {
+            if (bucket != null && file == null && data == null) {
+                return restoreFromBucket(bucket, name, waits);
+            }
+            if (file == null || looksLikeBucket(file) || bucket != null || name != null || waits) {
+                throw new CliException(CliException.USAGE, "pass either FILE [--data DIR] or --from s3://BUCKET/PREFIX [--backup NAME] [--wait]");
+            }
             if (!Files.isRegularFile(file)) {
                 throw new CliException(CliException.NOT_FOUND, "there is no file " + file + ": check the path");
             }

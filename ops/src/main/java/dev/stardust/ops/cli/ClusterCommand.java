@@ -24,6 +24,8 @@ import picocli.CommandLine.Parameters;
             MetricsTokenCommand.class,
             ClusterAdminCommands.Secure.class,
             ClusterAdminCommands.Backup.class,
+            BucketCommands.BackupGroup.class,
+            BucketCommands.BucketGroup.class,
             ClusterAdminCommands.Recover.class,
             ClusterAdminCommands.Restore.class,
             EncryptionCommands.Encrypt.class,

@@ -201,6 +201,13 @@ final class NodeSettingOptions {
     private Integer mtu;
 
     @Option(
+            names = "--l4-url",
+            paramLabel = "s3://BUCKET/PREFIX",
+            description = "Upload all chunks to this bucket, and evict cold chunks to it. Append ?endpoint=URL or"
+                    + " ?region=REGION (default: no bucket).")
+    private String l4Url;
+
+    @Option(
             names = "--insecure",
             description =
                     "Allow creating or joining a cluster without TLS even though --bind is not a loopback address.")
@@ -235,6 +242,7 @@ final class NodeSettingOptions {
         put(options, "master-key-command", masterKeyCommand);
         put(options, "recovery-key-file", recoveryKeyFile == null ? null : recoveryKeyFile.toAbsolutePath());
         put(options, "mtu", mtu);
+        put(options, "l4-url", l4Url == null ? null : BucketCommands.completeUrl(l4Url));
         put(options, "fast-boot", fastBoot);
         put(options, "lazy-from-mib", lazyFromMib);
         put(options, "copy-mibs", copyMibs);

@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.chunk.s3.BucketTier;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.ChunkPeers;
 import dev.stardust.chunk.store.ChunkStore;
@@ -303,6 +304,11 @@ public final class Member implements AutoCloseable {
 
     public ChunkNode chunks() {
         return storage.chunks();
+    }
+
+    /** Internal: not part of the supported API. */
+    public BucketTier buckets() {
+        return storage.buckets();
     }
 
     public ChunkStore store() {

@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.chunk.s3.BucketUrl;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.oci.Registries;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -71,7 +72,7 @@ public record Settings(
         boolean insecure,
         Map<String, String> storage) {
     private static final Set<String> STORAGE_FLAGS =
-            Set.of("--master-key-file", "--master-key-command", "--recovery-key-file", "--serve-images", "--serve-images-address", "--l2-dir", "--l2-size", "--l3-dir", "--l3-size", "--tier-watermarks", "--tier-cold-after");
+            Set.of("--l4-url", "--master-key-file", "--master-key-command", "--recovery-key-file", "--serve-images", "--serve-images-address", "--l2-dir", "--l2-size", "--l3-dir", "--l3-size", "--tier-watermarks", "--tier-cold-after");
 
     private static final Set<String> FLAGS = Set.of(
             "--data",
@@ -185,6 +186,7 @@ public record Settings(
         Map<String, String> storage = new HashMap<>();
         STORAGE_FLAGS.forEach(flag -> storage.put(flag, value(flags, environment, file, flag, "")));
         storage.values().removeIf(String::isEmpty);
+        storage.computeIfPresent("--l4-url", (flag, url) -> BucketUrl.parse(url, environment).toString());
         return new Settings(
                 data,
                 value(flags, environment, file, "--name", defaultName()),

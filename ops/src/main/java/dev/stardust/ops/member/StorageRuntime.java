@@ -1,5 +1,11 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.chunk.s3.Bucket;
+import dev.stardust.chunk.s3.BucketTier;
+import dev.stardust.chunk.s3.BucketUrl;
+import dev.stardust.vm.catalog.HostEntry;
+import java.util.Map;
+import java.util.Optional;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.arrival.DiskMender;
 import dev.stardust.chunk.format.DiskFile;
@@ -40,6 +46,7 @@ final class StorageRuntime {
     private final AeronDriver aeron;
     private final ChunkStore store;
     private final ChunkNode chunks;
+    private final BucketTier buckets;
     private final FirstReads firstReads;
     private final WorkerEventRouter machineEvents;
     private final VmDisks disks;
@@ -63,6 +70,15 @@ final class StorageRuntime {
         components.add(ring.follow(member.registry()));
         chunks = components.add(new ChunkNode(member.identity().hostId(), store, transport, ring, peers));
         chunks.sparing(() -> member.catalog().now().full());
+        buckets = components.add(new BucketTier(
+                chunks,
+                member.registry(),
+                member.identity().cluster(),
+                Optional.ofNullable(settings.storage().get("--l4-url")).map(url -> BucketUrl.parse(url, Map.of())),
+                // The URLs are complete, so the node's variables must not redirect them.
+                url -> Bucket.open(BucketUrl.parse(url, Map.of()), System.getenv(), data),
+                () -> member.catalog().now().allHaveLevel(HostEntry.STORAGE_LEVEL)));
+        chunks.setRemote(buckets);
         MemoryTier memory = memoryTier(settings, store, components);
         ChunkTier ringTier = chunks.tier();
         DiskArrivals arrivals = components.add(new DiskArrivals(store, ringTier, QUIET_MS));
@@ -102,6 +118,10 @@ final class StorageRuntime {
 
     ChunkStore store() {
         return store;
+    }
+
+    BucketTier buckets() {
+        return buckets;
     }
 
     ChunkNode chunks() {

@@ -1,5 +1,6 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.chunk.s3.BucketState;
 import com.fasterxml.jackson.core.type.TypeReference;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -97,6 +98,7 @@ record StateEntries(Map<String, String> values, long revision) {
                 Kind.MIGRATIONS);
         return without(key -> isOf(key, List.of(Kind.REPLICAS, Kind.MIGRATIONS, Kind.DRAINS)))
                 .with(newer, living)
+                .with(newer.without(key -> !key.startsWith(BucketState.PREFIX)), List.of(Kind.SETTINGS))
                 .with(newer.without(key -> !key.startsWith(KeyEntries.ID)), List.of(Kind.SETTINGS));
     }
 

@@ -126,7 +126,7 @@ public final class Upkeep {
      */
     public record Shift(String name, String from, String to, long bytes, String why, String failure) {}
 
-    /** The bytes that garbage collection freed, by host name. */
+    /** The bytes that garbage collection freed, by host name or bucket URL. */
     public record Freed(Map<String, Long> bytes) {}
 
     /**

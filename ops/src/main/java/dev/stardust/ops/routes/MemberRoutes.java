@@ -26,6 +26,7 @@ public final class MemberRoutes {
         new KernelRoutes(settings, uploads, node).addTo(routes);
         new SecureBootRoutes(node).addTo(routes);
         new BaseRoutes(node).addTo(routes);
+        new BucketRoutes(node).addTo(routes);
         new VolumeRoutes(node).addTo(routes);
         VmRoutes vms = new VmRoutes(node);
         vms.addTo(routes);

@@ -1,5 +1,7 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.ops.resource.Buckets;
+import dev.stardust.ops.resource.Distribution;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Deployments;
@@ -22,6 +24,10 @@ import java.util.Map;
 /** Describes API requests in plain words, such as "stop VM web", for the audit events in the event log. */
 final class RequestDescriptions {
     private static final Map<Operation<?, ?>, String> TEMPLATES = Map.ofEntries(
+            Map.entry(Buckets.BACKUP, "back up the cluster to a bucket"),
+            Map.entry(Buckets.REMOVE_BACKUP, "remove backup %s"),
+            Map.entry(Buckets.RESTORE, "restore a backup from a bucket, or preview the restore"),
+            Map.entry(Buckets.DETACH, "detach a bucket"),
             Map.entry(Bundles.PACK, "pack a VM into a bundle"),
             Map.entry(Bundles.RUN, "run a VM from a bundle"),
             Map.entry(Bundles.IMPORT, "import a snapshot from a bundle"),

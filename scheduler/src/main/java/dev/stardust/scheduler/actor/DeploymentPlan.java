@@ -204,6 +204,8 @@ public final class DeploymentPlan {
         String id = null;
         if (before != null) {
             id = before.spec().id();
+        } else if (options.back() && wanted.spec().id() != null) {
+            id = wanted.spec().id(); // A VM from a backup still owns its snapshots and its persistent memory.
         } else if (picture.allHaveLevel(HostEntry.VM_TRACKING_LEVEL)) {
             id = UUID.randomUUID().toString().replace("-", "");
         }

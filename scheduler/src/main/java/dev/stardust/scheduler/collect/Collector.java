@@ -1,5 +1,8 @@
 package dev.stardust.scheduler.collect;
 
+import dev.stardust.chunk.s3.BucketState;
+import dev.stardust.chunk.s3.BucketTier;
+import java.io.IOException;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.metrics.Measurements;
@@ -40,6 +43,7 @@ public final class Collector implements AutoCloseable {
     private static final Duration STEP_TIMEOUT = Duration.ofSeconds(60);
     private static final long CHECK_INTERVAL_MS = 1_000;
     private static final long ASK_AGAIN_MS = 100;
+private static final long ENCRYPTION_RETRY_NS = TimeUnit.SECONDS.toNanos(15);
 
     /**
      * How long a collection waits for running work such as imports. The limit makes work that hangs show up as an
@@ -50,16 +54,29 @@ public final class Collector implements AutoCloseable {
     private final Catalog catalog;
     private final Hosts hosts;
     private final EventLog events;
-    private final Registry.Watch watch;
+    private final HostCollection local;
+private final BucketTier buckets;
+private final Registry.Watch watch;
     private final ScheduledExecutorService thread = Daemons.one("collector");
 
     /** Initially true, because a new leader does not know what was removed earlier. */
     private volatile boolean removed = true;
 
+    /** Whether a bucket has objects that a collection must encrypt. */
+    private volatile boolean encryptionWaits;
+
+    private long nextEncryptionNs = System.nanoTime();
     private long quietSinceNs = System.nanoTime();
 
     /** Starts watching the cluster state for removals. */
     public Collector(Registry registry, Catalog catalog, Hosts hosts, EventLog events) {
+        this(registry, catalog, hosts, events, null, null);
+    }
+
+    /** Creates a collector that also collects the cluster's buckets. Internal: not part of the supported API. */
+    public Collector(Registry registry, Catalog catalog, Hosts hosts, EventLog events, HostCollection local, BucketTier buckets) {
+        this.local = local;
+        this.buckets = buckets;
         this.catalog = catalog;
         this.hosts = hosts;
         this.events = events;
@@ -71,12 +88,22 @@ public final class Collector implements AutoCloseable {
                             : null;
             if (key != null && (Roots.mayNameChunks(key) || key.startsWith(Kind.GARBAGE.key("")))) {
                 removed = true; // A write may also replace an entry that referenced chunks.
+            } else if (BucketState.UNENCRYPTED.equals(key) && catalog.leaderTerm().isPresent()) {
+                encryptionWaits = true;
             }
         });
         Daemons.every(thread, CHECK_INTERVAL_MS, "garbage collection", this::collectIfDue);
     }
 
     private void collectIfDue() {
+        if (encryptionWaits && System.nanoTime() - nextEncryptionNs >= 0) {
+            try {
+                collect(0);
+            } finally {
+                encryptionWaits = false; // A host that still finds plain objects asks again.
+                nextEncryptionNs = System.nanoTime() + ENCRYPTION_RETRY_NS;
+            }
+        }
         Picture picture = catalog.now();
         long afterMs = ClusterSetting.COLLECT_AFTER.ms(picture);
         if (!removed
@@ -103,7 +130,7 @@ public final class Collector implements AutoCloseable {
      * Frees all unreferenced chunks, and blocks until that is done.
      *
      * @param graceMs how long to wait first; chunks that are used during this time are kept
-     * @return the freed bytes by host name
+     * @return the freed bytes by host name or bucket
      */
     public Map<String, Long> collect(long graceMs) {
         return Measurements.timeBlocking(Measurements.Timed.CHUNK_GC, () -> collectOnAllHosts(graceMs));
@@ -158,7 +185,29 @@ public final class Collector implements AutoCloseable {
             // Only after BEGIN on all hosts: earlier work on one host may have found chunks on another host that did
             // not record the use.
             all.forEach(host -> step(host, Verb.HOLD, 0, List.of()));
-            sleep(graceMs);
+            for (long leftMs = graceMs; leftMs > 0 && !encryptionWaits; leftMs -= CHECK_INTERVAL_MS) {
+                sleep(Math.min(leftMs, CHECK_INTERVAL_MS));
+            }
+            settle(all);
+            if (buckets == null || buckets.writable().isEmpty()) {
+                return markAndFree(all);
+            }
+            try (BucketRound bucketRound = new BucketRound(id, buckets)) {
+                bucketRound.begin(() -> {
+                    all.forEach(host -> step(host, Verb.HOLD, 0, List.of()));
+                    settle(all);
+                });
+                // Hosts remember their roots. A VM that migrates during one survey is found by the other.
+                all.forEach(host -> step(host, Verb.TELL, 0, List.of()));
+                Map<String, Long> freed = markAndFree(all);
+                freed.putAll(bucketRound.sweep(local.marked(id), local.pieces()));
+                return freed;
+            } catch (IOException e) {
+                throw new ClusterException(ErrorCode.REFUSED, e.getMessage());
+            }
+        }
+
+        private void settle(Set<String> all) {
             long endNs = System.nanoTime() + SETTLE_LIMIT_NS;
             for (String host : all) {
                 while (!step(host, Verb.SETTLE, 0, List.of()).done()) {
@@ -171,7 +220,10 @@ public final class Collector implements AutoCloseable {
                     sleep(ASK_AGAIN_MS);
                 }
             }
-            List<String> roots = gatherRoots(all);
+            }
+
+private Map<String, Long> markAndFree(Set<String> all) {
+List<String> roots = gatherRoots(all);
             for (String host : all) {
                 for (int from = 0; from < roots.size(); from += HostCollection.PAGE) {
                     step(

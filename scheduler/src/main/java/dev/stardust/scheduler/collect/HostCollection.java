@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.collect;
 
+import dev.stardust.chunk.store.ChunkSource;
+import dev.stardust.chunk.store.Root;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.Marking;
 import dev.stardust.chunk.store.SweepReport;
@@ -80,8 +82,8 @@ public final class HostCollection implements AutoCloseable {
     private final ExecutorService thread = Daemons.one("collection");
     private final ExecutorService freeing = Daemons.one("collection-free");
 
-    /** Accessed only by {@code thread}. */
-    private Run run;
+    /** Written only by {@code thread}. */
+private volatile Run run;
 
     private final class Run {
         private final String id;
@@ -96,7 +98,8 @@ public final class HostCollection implements AutoCloseable {
 
         private final Registry.Watch watch = registry.watch(events -> events.forEach(this::onEvent));
         private volatile String spoiled = "";
-        private CompletableFuture<Boolean> marked;
+        private volatile Roots needed;
+private CompletableFuture<Boolean> marked;
         private CompletableFuture<SweepReport> freed;
 
         Run(String id) throws IOException {
@@ -133,7 +136,6 @@ public final class HostCollection implements AutoCloseable {
             try {
                 read(all);
                 watch.close();
-                Roots needed;
                 synchronized (this) {
                     needed = all.copy();
                 }
@@ -169,6 +171,19 @@ public final class HostCollection implements AutoCloseable {
             thread.execute(() -> step.replyTo().tell(answer(step)));
             return Behaviors.same();
         });
+    }
+
+    /** Returns the roots of all hosts that a collection has marked on this host. */
+    Root marked(String id) throws IOException {
+        Run current = run;
+        if (current == null || !current.id.equals(id)) {
+            throw new IOException("another garbage collection has started: try again");
+        }
+        return current.needed::forEach;
+    }
+
+    ChunkSource pieces() {
+        return chunks.tier();
     }
 
     private Answer answer(Step step) {

@@ -180,6 +180,13 @@ public final class Kind<T> {
         return ALL.stream().filter(kind -> key.startsWith(kind.prefix)).findFirst();
     }
 
+    /** Throws {@link IllegalArgumentException} unless the value suits the key. Internal: not part of the supported API. */
+    public static void validate(String key, String value) {
+        if (of(key).map(kind -> kind.read(value)).isEmpty()) {
+            throw new IllegalArgumentException("invalid entry " + key);
+        }
+    }
+
     /** Returns the full key of an entry. */
     public String key(String name) {
         return prefix + name;

@@ -189,6 +189,23 @@ public final class Roots {
         return List.copyOf(needed.keySet());
     }
 
+    /** Returns the roots that are manifests. */
+    public List<ChunkId> manifests() {
+        return ids(MANIFEST);
+    }
+
+    /** Returns the roots that are single chunks. */
+    public List<ChunkId> chunks() {
+        return ids(CHUNK);
+    }
+
+    private List<ChunkId> ids(String type) {
+        return needed.keySet().stream()
+                .filter(root -> root.startsWith(type))
+                .map(root -> ChunkId.ofHex(root.substring(1)))
+                .toList();
+    }
+
     /** Adds a root that another host reported. */
     public void addTold(String root) {
         put(root.startsWith(CHUNK) ? CHUNK : MANIFEST, root.substring(1), "a VM or volume on a host");

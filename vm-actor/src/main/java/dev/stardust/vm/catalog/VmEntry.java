@@ -129,6 +129,12 @@ public record VmEntry(
                 other, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, revision, drift);
     }
 
+    /** Returns a copy that is pinned to the host with that name. */
+    public VmEntry pinnedTo(String other) {
+        return new VmEntry(
+                spec, deployment, other, asked, command, labels, passing, at, first, snapshots, rules, revision, drift);
+    }
+
     /** Returns a copy with other labels. */
     public VmEntry labelled(Map<String, String> others) {
         return new VmEntry(

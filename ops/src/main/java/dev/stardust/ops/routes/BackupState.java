@@ -1,0 +1,105 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.chunk.s3.BucketBackup;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Kind;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import dev.stardust.vm.catalog.Roots;
+import java.util.stream.Stream;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.cluster.registry.Entry;
+/**
+ * The description of a cluster in a backup to a bucket. It refers to hosts only by name, so it fits a new cluster.
+ *
+ * @param entries the entries of the cluster state that are restored unchanged
+ * @param vms the VMs to start, on their saved disks
+ * @param keyId the id of the cluster key, which persistent memory needs; null if there is none
+ */
+record BackupState(
+        Map<String, String> entries,
+        Map<String, Volume> volumes,
+        Map<String, VmEntry> vms,
+        String keyId,
+        List<String> warnings) {
+    private static final List<Kind<?>> KINDS = List.of(
+            Kind.IMAGES, Kind.KERNELS, Kind.BASES, Kind.SNAPSHOTS, Kind.VOLUME_SNAPSHOTS, Kind.DEPLOYMENTS,
+            Kind.REVISIONS, Kind.QUOTAS, Kind.BOOT_CERTIFICATES, Kind.SIGNED_BUILDS, Kind.FIRST_READS, Kind.MEMORIES);
+
+    /** A volume, whose entry has the name of its host, and the manifest of its content at the time of the backup. */
+    record Volume(VolumeEntry entry, String content) {}
+
+    /** Returns whether an entry of the cluster state belongs in {@link #entries}. */
+    static boolean isPortable(String key) {
+        return KINDS.stream().anyMatch(kind -> key.startsWith(kind.key("")))
+                || key.equals(Kind.SETTINGS.key(Kind.DEFAULT_KERNEL))
+                || Stream.of(ClusterSetting.values()).anyMatch(setting -> key.equals(Kind.SETTINGS.key(setting.label())));
+    }
+
+    /** Parses and validates a backup's state, so that no unreadable entry reaches the cluster state. */
+    static BackupState of(BucketBackup backup) {
+        try {
+            BackupState state = Json.read(backup.state(), BackupState.class);
+            state.validate();
+            return state;
+        } catch (RuntimeException e) {
+            // The exception's text would include the VMs' environment variables.
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "the backup is damaged, or a newer version wrote it: upgrade Stardust, or choose another with --backup");
+        }
+    }
+
+    private void validate() {
+        Objects.requireNonNull(warnings);
+        roots();
+        entries.forEach(Kind::validate);
+        if (!entries.keySet().stream().allMatch(BackupState::isPortable)
+                || !vms.entrySet().stream().allMatch(vm -> vm.getKey().equals(vm.getValue().spec().name()))
+                || !Stream.concat(volumes.keySet().stream(), vms.keySet().stream())
+                        .allMatch(name -> VolumeMount.wrongName(name).isEmpty())) {
+            throw new IllegalArgumentException("invalid name");
+        }
+    }
+
+    BucketBackup toBackup() {
+        Roots roots = roots();
+        return new BucketBackup(roots.manifests(), roots.chunks(), Json.write(this));
+    }
+
+    private Roots roots() {
+        Roots roots = new Roots();
+        entries.forEach((key, value) -> roots.add(new Entry(key, value, 0, 0, "")));
+        vms.forEach((name, vm) -> roots.add(new Entry(Kind.VMS.key(name), Kind.VMS.write(vm), 0, 0, "")));
+        volumes.forEach((name, volume) -> {
+            roots.manifest(volume.content(), name);
+            roots.manifest(volume.entry().origin(), name);
+        });
+        return roots;
+    }
+
+    /** Returns the keys of the entries of these kinds. */
+    List<String> keys(Kind<?>... kinds) {
+        return entries.keySet().stream()
+                .filter(key -> Stream.of(kinds).anyMatch(kind -> key.startsWith(kind.key(""))))
+                .toList();
+    }
+
+    Map<String, Integer> counts() {
+        Map<String, Integer> counts = new LinkedHashMap<>();
+        counts.put("images", keys(Kind.IMAGES).size());
+        counts.put("kernels", keys(Kind.KERNELS).size());
+        counts.put("snapshots", keys(Kind.SNAPSHOTS, Kind.BASES, Kind.VOLUME_SNAPSHOTS).size());
+        counts.put("volumes", volumes.size());
+        counts.put("deployments", keys(Kind.DEPLOYMENTS).size());
+        counts.put("vms", vms.size());
+        return counts;
+    }
+}

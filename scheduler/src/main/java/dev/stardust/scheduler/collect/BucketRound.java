@@ -1,0 +1,84 @@
+package dev.stardust.scheduler.collect;
+
+import java.util.ArrayList;
+import dev.stardust.chunk.s3.BucketCollection;
+import dev.stardust.chunk.s3.BucketEntry;
+import dev.stardust.chunk.s3.BucketState;
+import dev.stardust.chunk.s3.BucketTier;
+import dev.stardust.chunk.store.ChunkSource;
+import dev.stardust.cluster.protocol.Daemons;
+import java.io.IOException;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import java.util.Map;
+import dev.stardust.chunk.store.Root;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.TreeMap;
+import java.io.UncheckedIOException;
+/** The buckets' part of one cluster-wide garbage collection. It holds the fence until it is closed. */
+final class BucketRound implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(BucketRound.class);
+    private static final int RENEWALS_PER_TTL = 6;
+
+    private final String id;
+    private final BucketTier buckets;
+    private final ScheduledExecutorService renewals = Daemons.one("bucket-fence");
+    private BucketCollection collection;
+
+    BucketRound(String id, BucketTier buckets) {
+        this.id = id;
+        this.buckets = buckets;
+    }
+
+    /** See {@link BucketCollection#begin}. */
+    void begin(Runnable awaitWriters) throws IOException {
+        Daemons.every(renewals, BucketState.FENCE_TTL_MS / RENEWALS_PER_TTL, "renewing the bucket fence", () -> {
+            try {
+                buckets.state().renew(id);
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        });
+        collection = BucketCollection.begin(id, buckets.state(), awaitWriters);
+    }
+
+    /** Collects all buckets, even if one fails, and returns the freed bytes by bucket. */
+    Map<String, Long> sweep(Root roots, ChunkSource pieces) throws IOException {
+        buckets.state().catchUp();
+        Map<String, Long> freed = new TreeMap<>();
+        List<String> failures = new ArrayList<>();
+        for (BucketEntry entry : buckets.writable()) {
+            // A backup's URL may name a tier under another spelling of the endpoint.
+            boolean isTier = buckets.state().entries().stream()
+                    .anyMatch(other -> other.role() != BucketEntry.Role.BACKUP
+                            && other.cluster().equals(entry.cluster())
+                            && name(other).equals(name(entry)));
+            try {
+                long bytes = collection.sweep(buckets.repository(entry), isTier ? roots : (source, needed) -> {}, pieces);
+                freed.merge(name(entry), bytes, Long::sum);
+            } catch (IOException e) {
+                failures.add(name(entry) + ": " + e.getMessage());
+            }
+        }
+        if (!failures.isEmpty()) {
+            throw new IOException("garbage was collected on the hosts, but not in " + String.join("; ", failures)
+                    + ". See 'stardust cluster buckets ls'");
+        }
+        return freed;
+    }
+
+    private String name(BucketEntry entry) {
+        return buckets.bucket(entry.url()).url().name();
+    }
+
+    @Override
+    public void close() {
+        renewals.shutdownNow();
+        try {
+            buckets.state().release(id);
+        } catch (IOException e) {
+            LOG.info("cannot release the bucket fence, which will expire: {}", e.getMessage());
+        }
+    }
+}
