@@ -61,7 +61,7 @@ public final class SimulateCommand implements Callable<Integer> {
                 all.stream().mapToLong(SimulationRun::copies).sum(),
                 TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - beganNs),
                 broken.size());
-        boolean found = true;
+        boolean found = simulateBuckets();
         for (Bug bug : EnumSet.complementOf(EnumSet.of(Bug.NONE))) {
             Optional<SimulationRun> shown = finds(bug);
             found &= shown.isPresent();
@@ -70,5 +70,30 @@ public final class SimulateCommand implements Callable<Integer> {
                             .orElse("NOT FOUND"));
         }
         return broken.isEmpty() && found ? 0 : ToolException.INTERNAL;
+    }
+
+    /** Returns whether no run lost data, and all injected bugs were detected. */
+    private boolean simulateBuckets() {
+        List<BucketSimulation.Result> runs = LongStream.range(first, first + seeds)
+                .parallel()
+                .mapToObj(seed -> BucketSimulation.run(seed, BucketSimulation.Flaw.NONE))
+                .toList();
+        List<BucketSimulation.Result> broken = runs.stream().filter(run -> !run.breach().isEmpty()).toList();
+        broken.forEach(run -> System.out.println("bucket seed " + run.seed() + ": " + run.breach()));
+        System.out.printf(
+                Locale.ROOT,
+                "%,d bucket simulations, %,d evictions, %,d backups, %,d collections that deleted packs: %d lost data%n",
+                seeds,
+                runs.stream().mapToLong(BucketSimulation.Result::evictions).sum(),
+                runs.stream().mapToLong(BucketSimulation.Result::backups).sum(),
+                runs.stream().mapToLong(BucketSimulation.Result::condemnations).sum(),
+                broken.size());
+        boolean found = true;
+        for (BucketSimulation.Flaw flaw : EnumSet.complementOf(EnumSet.of(BucketSimulation.Flaw.NONE))) {
+            Optional<BucketSimulation.Result> shown = BucketSimulation.detect(flaw);
+            found &= shown.isPresent();
+            System.out.println("injected bug " + flaw + ": " + shown.map(run -> "detected with seed " + run.seed()).orElse("NOT FOUND"));
+        }
+        return broken.isEmpty() && found;
     }
 }

@@ -154,9 +154,9 @@ public final class BucketCollection {
         /** Copies the live chunks of a group of packs to new packs, and deletes the group. */
         private void replace(Map<String, List<ChunkId>> group, Set<String> obsolete) throws IOException {
             List<ChunkId> needed = group.values().stream().flatMap(List::stream).toList();
-            PackReader verifier = new PackReader(repository, ChunkCodec::verify);
-            copy(List.copyOf(verifier.read(needed, obsolete)));
-            Set<ChunkId> unverified = verifier.read(needed, obsolete);
+            List<ChunkId> moving = List.copyOf(repository.unverifiable(needed, obsolete));
+            copy(moving);
+            Set<ChunkId> unverified = repository.unverifiable(moving, obsolete);
             Set<String> replaced = new TreeSet<>();
             group.forEach((pack, chunks) -> {
                 if (chunks.stream().noneMatch(unverified::contains)) {
@@ -185,7 +185,7 @@ public final class BucketCollection {
                                 ChunkCodec.verify(chunk);
                                 read.put(chunk.id(), chunk);
                             })
-                            .read(batch, Set.of());
+                            .read(batch);
                     for (ChunkId chunk : batch) {
                         if (read.containsKey(chunk)) {
                             writer.add(read.get(chunk));

@@ -100,9 +100,9 @@ boolean restores = entry.role() == BucketEntry.Role.RESTORING;
             }
         }
         PackReader reader = new PackReader(repository, ring::put);
-        if (!reader.read(absent, Set.of()).isEmpty()) {
+        if (!reader.read(absent).isEmpty()) {
             repository.refresh();
-            unreadable.addAndGet(reader.read(absent, Set.of()).size());
+            unreadable.addAndGet(reader.read(absent).size());
         }
     }
 

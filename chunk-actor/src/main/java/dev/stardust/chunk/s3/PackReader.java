@@ -1,5 +1,6 @@
 package dev.stardust.chunk.s3;
 
+import java.util.function.Predicate;
 import java.util.ArrayList;
 import java.nio.ByteBuffer;
 import dev.stardust.chunk.chunk.ChunkId;
@@ -58,11 +59,11 @@ final class PackReader {
      * the repository does not have. Fails if a fault may be the reason.
      */
     Set<ChunkId> readAvailable(Collection<ChunkId> ids) throws IOException {
-        Set<ChunkId> missing = read(ids, Set.of());
+        Set<ChunkId> missing = read(ids);
         // A listing with several pages can miss both the old and the new pack of a chunk that is being moved.
         for (int i = 0; i < REFRESHES && !missing.isEmpty(); i++) {
             repository.refresh();
-            missing = read(missing, Set.of());
+            missing = read(missing);
         }
         String problem = damage.isEmpty() ? repository.health().problem(Activity.INDEX) : damage;
         if (!missing.isEmpty() && !problem.isEmpty()) {
@@ -71,8 +72,12 @@ final class PackReader {
         return missing;
     }
 
-    /** Tries each known copy of the chunks outside the excluded packs, and returns the chunks that were not read. */
-    Set<ChunkId> read(Collection<ChunkId> ids, Set<String> excluded) throws IOException {
+    Set<ChunkId> read(Collection<ChunkId> ids) throws IOException {
+        return read(ids, pack -> true);
+    }
+
+    /** Tries each known copy of the chunks in the allowed packs, and returns the chunks that were not read. */
+    Set<ChunkId> read(Collection<ChunkId> ids, Predicate<String> allowed) throws IOException {
         Set<ChunkId> missing = new LinkedHashSet<>(ids);
         Set<Location> tried = new HashSet<>();
         while (true) {
@@ -80,7 +85,7 @@ final class PackReader {
             List<Location> next = new ArrayList<>();
             for (ChunkId id : missing) {
                 repository.index().locate(id).stream()
-                        .filter(at -> !excluded.contains(at.pack()) && !tried.contains(at))
+                        .filter(at -> allowed.test(at.pack()) && !tried.contains(at))
                         .findFirst()
                         .ifPresent(next::add);
             }

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.s3;
 
+import java.util.function.Consumer;
 import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
@@ -20,6 +21,7 @@ import java.util.TreeSet;
 import dev.stardust.chunk.s3.PackFormat.Location;
 import dev.stardust.chunk.s3.BucketHealth.Activity;
 import java.util.random.RandomGenerator;
+import java.util.concurrent.ConcurrentSkipListSet;
 /**
  * The packs of one cluster in a bucket, below {@code clusters/ID/}. The bucket is the only record of them: a node builds
  * its index from a listing, so a crash leaves nothing to repair. Thread safe; methods block.
@@ -45,6 +47,9 @@ public final class PackRepository implements AutoCloseable {
     private final PackIndex index = new PackIndex();
     private final BucketHealth health = new BucketHealth();
     private final AtomicLong listings = new AtomicLong();
+
+    /** The packs that this node uploaded, and whose index it has not read back. */
+    private final Set<String> unconfirmed = new ConcurrentSkipListSet<>();
 
     // Guarded by this.
     private Set<String> condemned = Set.of();
@@ -107,7 +112,11 @@ Set<String> listed = load();
             Set<String> listed = listPacks();
             for (String pack : listed) {
                 if (!condemned.contains(pack) && !obsolete.remove(pack)) {
-                    reads.start(() -> loadIndex(pack, unreadable));
+                    reads.start(() -> {
+                        // An unreadable pack does not block the others, and each refresh tries it again.
+                        String problem = readIndex(pack, locations -> index.add(pack, locations));
+                        if (!problem.isEmpty()) { unreadable.set(problem); }
+                    });
                 }
             }
             reads.await();
@@ -121,15 +130,13 @@ Set<String> listed = load();
         }
     }
 
-    /** An unreadable pack does not block the others. It is never deleted, and each refresh tries it again. */
-    private void loadIndex(String pack, AtomicReference<String> unreadable) throws IOException {
+    /** Reads the index of a pack, if the pack exists. Returns why the index is invalid, or an empty string. */
+private String readIndex(String pack, Consumer<List<Location>> receiver) throws IOException {
         Optional<byte[]> sealed = read(pack, 0, PackFormat.indexBytes(pack));
         try {
             if (sealed.isPresent()) {
-                index.add(pack, PackFormat.readIndex(pack, sealed.get(), key()));
-            }
-        } catch (IOException e) {
-            unreadable.set(e.getMessage());
+                receiver.accept(PackFormat.readIndex(pack, sealed.get(), key())); }
+return ""; } catch (IOException e) { return e.getMessage();
         }
     }
 
@@ -176,8 +183,21 @@ Set<String> listed = load();
         }
         exclude(state.condemned());
         Set<ChunkId> verified = new LinkedHashSet<>(ids);
-        verified.removeAll(new PackReader(this, ChunkCodec::verify).read(ids, state.condemned()));
+        verified.removeAll(unverifiable(ids, state.condemned()));
         return verified;
+    }
+
+    /** Reads chunks back, and returns those that another node could not read from any but the excluded packs. */
+    Set<ChunkId> unverifiable(Collection<ChunkId> ids, Set<String> excluded) throws IOException {
+        for (String pack : unconfirmed) {
+            String problem = readIndex(pack, locations -> {});
+            if (problem.isEmpty()) {
+                unconfirmed.remove(pack);
+            } else {
+                health.report(Activity.VERIFY, problem);
+            }
+        }
+        return new PackReader(this, ChunkCodec::verify).read(ids, pack -> !excluded.contains(pack) && !unconfirmed.contains(pack));
     }
 
     PackFormat.Builder newPack() throws IOException {
@@ -199,6 +219,7 @@ Set<String> listed = load();
         });
         synchronized (this) {
             if (exclusions == earlier) {
+unconfirmed.add(name);
                 index.add(name, PackFormat.readIndex(name, Arrays.copyOf(bytes, PackFormat.indexBytes(name)), key()));
             } else {
                 load(); // A collection may have condemned the pack before the response arrived.

@@ -1,5 +1,6 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.ops.resource.Buckets;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
@@ -36,6 +37,7 @@ class RequestPolicyTest {
         List<Operation<?, ?>> all = new ArrayList<>();
         for (Class<?> resource : List.of(
                 Api.class,
+                Buckets.class,
                 Bundles.class,
                 Checks.class,
                 Clusters.class,

@@ -1,0 +1,119 @@
+package dev.stardust.chaos.s3;
+
+import org.junit.jupiter.api.io.CleanupMode;
+import dev.stardust.chaos.Cli;
+import java.nio.file.Files;
+import java.util.List;
+import dev.stardust.ops.demo.LocalCluster;
+import java.util.Map;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import java.util.UUID;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import dev.stardust.chaos.s3.FaultProxy.Fault;
+
+/** Backs up real clusters to S3Proxy, kills all their hosts, and restores them into new clusters. */
+@Timeout(600)
+class BucketBackupTest {
+    private static final String DEPLOYMENT = "{name: shop, vms: [{name: web, memory: 32MiB, image: kept, args: rate_mibs=0}]}";
+
+    private final String prefix = UUID.randomUUID().toString();
+
+    @TempDir(cleanup = CleanupMode.ON_SUCCESS)
+    private Path directory;
+
+    @Test
+    void aClusterWithEvictedChunksIsRebuiltFromItsBucket() throws Exception {
+        String url = S3Server.shared().url(prefix);
+        try (BucketCluster old = new BucketCluster(directory.resolve("old"), 1, BucketCluster.evictingTo(url))) {
+            old.importImage("kept", 2);
+            old.importImage("removed", 4);
+            old.importImage("garbage", 8);
+            old.awaitEvicted();
+            old.out("image rm garbage");
+            old.operator.with("deploy", DEPLOYMENT).ok();
+            old.assertReads("web", "kept", 2);
+            assertTrue(old.tier("l4", "reads") > 0);
+            old.out("snapshot create web --name saved");
+            old.out("volume create data --size 16MiB");
+            old.out("volume export data " + directory.resolve("before"));
+            old.out("cluster backup --to " + url);
+            assertTrue(old.out("cluster backup --to " + url).contains(" 0 B uploaded"));
+            assertEquals(1, old.out("cluster backups rm --keep-last 1 " + url).lines().count());
+            old.operator.type("cluster restore --yes --from " + url).refused(4, "images/kept");
+            old.out("image rm removed");
+            long before = BucketCluster.storedMib(prefix);
+            old.out("prune");
+            assertTrue(BucketCluster.storedMib(prefix) <= before - 7);
+        }
+        List<Path> objects = BucketCluster.objects(prefix);
+        try (BucketCluster fresh = new BucketCluster(directory.resolve("new"), 1)) {
+            fresh.operator.type("cluster restore --from " + S3Server.shared().url("empty")).refused(3, "has no backups");
+            fresh.out("cluster restore --yes --from " + url);
+            fresh.assertReads("web", "kept", 2);
+            assertTrue(fresh.out("cluster buckets ls").contains("restoring"));
+            assertTrue(fresh.operator.with("plan", DEPLOYMENT).ok().out().contains("same"));
+            fresh.out("cluster restore --yes --wait --from " + url);
+            assertEquals("", fresh.out("cluster buckets ls -q"));
+            fresh.startReader("reader", "removed");
+            fresh.assertReads("reader", "removed", 4);
+            fresh.out("snapshot restore web saved");
+            fresh.out("volume export data " + directory.resolve("after"));
+            assertEquals(-1, Files.mismatch(directory.resolve("before"), directory.resolve("after")));
+
+            String foreign = fresh.out("cluster backups ls -q " + url).strip();
+            fresh.operator.type("cluster backups rm " + url + " " + foreign).refused(6, "another cluster");
+            String own = fresh.out("cluster backup --to " + url).split("[ :]")[1];
+            fresh.out("cluster backups rm " + url + " " + own);
+            fresh.out("prune");
+            assertEquals(objects, BucketCluster.objects(prefix));
+        }
+    }
+
+    @Test
+    @Tag("soak")
+    void linuxGuestsKeepTheirDataThroughAKilledBackupAndAKilledDownload() throws Exception {
+        String file = "{name: db, vms: [{name: db, image: busybox, memory: 256MiB, command: [sleep, '9999'],"
+                + " volumes: [{name: data, path: /data, size: 32MiB, durability: replicated}]}]}";
+        try (FaultProxy proxy = new FaultProxy(S3Server.shared().port())) {
+            String url = S3Server.url(prefix, proxy);
+            try (BucketCluster old = new BucketCluster(directory.resolve("old"), 1)) {
+                Cli.of(old.nodes, old.operator.at()).runLong("image", "build", "busybox").ok();
+                old.importImage("cold", 8);
+                old.startReader("idle", "cold");
+                old.out("kill idle");
+                old.operator.with("deploy", file).ok();
+                proxy.inject(request -> request.matches("PUT .*/backups/.*") ? Fault.STALL : Fault.NONE);
+                old.nodes.client(old.operator.at()).post("/cluster/backups", Map.of("url", url));
+                BucketCluster.await("the packs are uploaded", () -> proxy.requests().stream().anyMatch(request -> request.matches("PUT .*/backups/.*")));
+                LocalCluster.killNode(old.operator.at());
+                proxy.inject(Fault.DOWN);
+                old.restart(old.operator.at());
+                proxy.inject(Fault.NONE);
+                assertEquals("", old.out("cluster backups ls -q " + url));
+                old.operator.shell("db", "echo volume >/data/file; echo disk >/file");
+                long uploaded = proxy.uploadedBytes();
+                old.out("cluster backup --to " + url);
+                assertTrue(proxy.uploadedBytes() - uploaded < 1 << 20);
+            }
+            try (BucketCluster fresh = new BucketCluster(directory.resolve("new"), 2)) {
+                fresh.out("cluster restore --yes --from " + url);
+                assertEquals("volume\ndisk\n", fresh.operator.shell("db", "cat /data/file /file; touch /data/new; sync"));
+                assertTrue(fresh.operator.with("plan", file).ok().out().contains("same"));
+                assertEquals("idle-backup\n", fresh.out("snapshot ls -q"));
+                proxy.inject(Fault.STALL);
+                assertTrue(fresh.out("cluster buckets ls").contains("restoring"));
+                fresh.restart(fresh.nodes.member("new-1"));
+                fresh.restart(fresh.nodes.member("new-2"));
+                proxy.inject(Fault.NONE);
+                BucketCluster.await("the download has finished", () -> fresh.operator.get("/cluster/buckets").isEmpty());
+                fresh.out("run --name idle --host new-1 --from idle-backup");
+                fresh.assertReads("idle", "cold", 8);
+            }
+        }
+    }
+}

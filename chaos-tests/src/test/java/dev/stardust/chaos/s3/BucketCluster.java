@@ -1,0 +1,121 @@
+package dev.stardust.chaos.s3;
+
+import java.util.ArrayList;
+import java.util.function.BooleanSupplier;
+import java.util.Collections;
+import java.nio.file.Files;
+import dev.stardust.ops.demo.GuestLog;
+import java.util.HexFormat;
+import java.io.IOException;
+import java.util.List;
+import dev.stardust.ops.demo.LocalCluster;
+import java.security.MessageDigest;
+import dev.stardust.chaos.Operator;
+import java.util.Optional;
+import java.nio.file.Path;
+import java.util.Random;
+import java.util.stream.Stream;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import dev.stardust.ops.demo.LocalCluster.Member;
+
+/** Real nodes that have the credentials of the shared S3 server. */
+final class BucketCluster implements AutoCloseable {
+    private static final String GUEST = "rate_mibs=0";
+
+    final LocalCluster nodes;
+    final Operator operator;
+
+    /** The settings of the nodes' next starts, as variables. */
+    final List<String> settings = new ArrayList<>();
+
+    BucketCluster(Path directory, int hosts, String... variables) throws IOException {
+        Collections.addAll(settings, variables);
+        nodes = new LocalCluster(Files.createDirectories(directory));
+        int ports = LocalCluster.freePortBase(hosts);
+        for (int i = 0; i < hosts; i++) {
+            Member member = nodes.add(directory.getFileName() + "-" + (i + 1), "127.0.0.1", ports + 10 * i,
+                    command -> Stream.of(List.of("env"), settings, command).flatMap(List::stream).toList());
+            S3Server.authorize(member.data());
+        }
+        operator = new Operator(nodes, nodes.members().get(0));
+        try {
+            nodes.form(Operator.LIMIT_MS);
+        } catch (IOException | RuntimeException e) {
+            nodes.close();
+            throw e;
+        }
+    }
+
+    /** Returns the settings of nodes that evict every chunk within seconds. */
+    static String[] evictingTo(String url) {
+        return new String[] {"STARDUST_L4_URL=" + url, "STARDUST_TIER_COLD_AFTER=1s"};
+    }
+
+    String out(String command) throws Exception {
+        return operator.out(command);
+    }
+
+    /** Returns incompressible content that depends on the name. */
+    static byte[] content(String image, int mib) {
+        byte[] bytes = new byte[mib << 20];
+        new Random(image.hashCode()).nextBytes(bytes);
+        return bytes;
+    }
+
+    void importImage(String name, int mib) throws Exception {
+        out("image import --name " + name + " " + Files.write(nodes.folder().resolve(name + ".raw"), content(name, mib)));
+    }
+
+    /** Starts a test guest on the operator's host, which reads and hashes the whole image. */
+    void startReader(String vm, String image) throws Exception {
+        out("run --name " + vm + " --memory 32MiB --host " + operator.at().name() + " --image " + image + " --args " + GUEST);
+    }
+
+    Optional<String> diskHash(String vm) {
+        return GuestLog.read(operator.at().serialLog(vm)).diskSha256();
+    }
+
+    void assertReads(String vm, String image, int mib) throws Exception {
+        await(vm + " has read its disk", () -> diskHash(vm).isPresent());
+        assertEquals(HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(content(image, mib))), diskHash(vm).orElseThrow());
+    }
+
+    /** Returns the sum of a field of one tier over all hosts. */
+    long tier(String tier, String field) {
+        return operator.get("/tiers").findParents("tier").stream()
+                .filter(each -> each.path("tier").asText().equals(tier))
+                .mapToLong(each -> each.path(field).asLong())
+                .sum();
+    }
+
+    void awaitEvicted() {
+        await("all chunks are evicted", () -> tier("l2", "usedBytes") < 200_000);
+    }
+
+    /** Kills a node with SIGKILL, and starts it again. */
+    void restart(Member member) throws IOException {
+        LocalCluster.killNode(member);
+        nodes.start(member);
+        nodes.awaitState(member, "member", Operator.LIMIT_MS);
+    }
+
+    static void await(String what, BooleanSupplier condition) {
+        LocalCluster.await(what, Operator.LIMIT_MS, condition);
+    }
+
+    /** Returns the files of the objects below a prefix. */
+    static List<Path> objects(String prefix) throws IOException {
+        try (Stream<Path> files = Files.walk(S3Server.shared().objects().resolve(prefix))) {
+            return files.filter(Files::isRegularFile).sorted().toList();
+        }
+    }
+
+    static long storedMib(String prefix) throws IOException {
+        return objects(prefix).stream().mapToLong(file -> file.toFile().length()).sum() >> 20;
+    }
+
+    @Override
+    public void close() {
+        nodes.close();
+    }
+}
