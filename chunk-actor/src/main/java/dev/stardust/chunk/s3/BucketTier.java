@@ -235,6 +235,15 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
         return writable().stream().mapToLong(entry -> plainBytes.getOrDefault(entry.url(), 1L)).sum();
     }
 
+    /** Returns a problem of a bucket that may still have unencrypted objects. */
+    public Optional<String> encryptionProblem() {
+        return writable().stream()
+                .filter(entry -> plainBytes.getOrDefault(entry.url(), 1L) > 0)
+                .map(entry -> repository(entry).health().problem())
+                .filter(problem -> !problem.isEmpty())
+                .findFirst();
+    }
+
     private void pollUploads() {
         if (pollsToSkip > 0) {
             pollsToSkip--;

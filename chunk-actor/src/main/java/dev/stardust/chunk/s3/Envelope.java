@@ -72,7 +72,7 @@ enum Envelope {
         byte[] body = new byte[sealed.length - size(0, encrypted)];
         boolean intact = encrypted
                 ? objectKey(key.get(), name).decrypt(in, ByteBuffer.wrap(body))
-                : ChunkId.get(in.get(body), in.position()).equals(Blake3.hash(body));
+                : keyId == 0 && ChunkId.get(in.get(body), in.position()).equals(Blake3.hash(body));
         if (!intact) {
             throw new IOException(damaged);
         }

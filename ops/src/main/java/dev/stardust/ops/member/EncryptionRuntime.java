@@ -92,7 +92,7 @@ public final class EncryptionRuntime {
         boolean hasKey = member.store().key().isPresent();
         long layers = conversion.plainBytes();
         long chunks = member.store().plainBytes();
-        long bucket = 0; // BUCKET
+        long bucket = member.buckets().plainBytes();
         boolean done = hasKey && layers == 0 && chunks == 0 && bucket == 0;
         return new Encryption.HostProgress(
                 name,
@@ -101,6 +101,6 @@ public final class EncryptionRuntime {
                 layers,
                 chunks,
                 bucket,
-                done ? null : conversion.problem().orElse(null));
+                done ? null : conversion.problem().or(member.buckets()::encryptionProblem).orElse(null));
     }
 }

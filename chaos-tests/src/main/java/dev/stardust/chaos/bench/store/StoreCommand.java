@@ -113,6 +113,8 @@ public final class StoreCommand implements Callable<Integer> {
         all.put("scale", ScalePart::run);
         all.put("mixed", (folder, report) -> new MixedPart(folder, cache(), bases).addTo(report));
         all.put("pull", (folder, report) -> new PullPart(folder, rounds).addTo(report, new BenchImages(cache()).minbase()));
+        all.put("backup", (folder, report) -> new BackupPart(folder, images(), rounds).addTo(report));
+        all.put("cold-bucket", (folder, report) -> new ColdBucketPart(folder, images().get(1)).addTo(report));
         all.put("tools", this::compareTools);
         return all;
     }

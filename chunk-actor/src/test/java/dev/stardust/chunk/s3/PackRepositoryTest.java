@@ -1,0 +1,233 @@
+package dev.stardust.chunk.s3;
+
+import org.junit.jupiter.api.AfterEach;
+import java.util.ArrayList;
+import java.util.Arrays;
+import dev.stardust.chunk.chunk.Blake3;
+import java.nio.ByteBuffer;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.crypto.DataKey;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.nio.charset.StandardCharsets;
+import dev.stardust.ops.resource.Uploads.State;
+import dev.stardust.chunk.chunk.StoredChunk;
+import org.junit.jupiter.api.Test;
+import java.util.TreeMap;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import dev.stardust.chunk.manifest.Progress;
+class PackRepositoryTest {
+    private static final String BACKUP = "20260102-030405-006";
+    private static final DataKey KEY = new DataKey(new byte[DataKey.BYTES]);
+
+    private final MemoryBucket bucket = new MemoryBucket();
+    private final Fence fence = new Fence();
+    private final Random random = new Random(1);
+    private final Map<ChunkId, StoredChunk> chunks = new HashMap<>();
+    private Optional<DataKey> key = Optional.empty();
+    private PackRepository repository = open();
+
+    private PackRepository open() {
+        return new PackRepository(bucket, "c", () -> key, Runnable::run, random);
+    }
+
+    /** Forgets the index, as a restarted node does. */
+    @AfterEach
+    void reopen() {
+        repository.close();
+        repository = open();
+    }
+
+    private List<ChunkId> upload(int count, int bytes) throws IOException {
+        List<ChunkId> ids = new ArrayList<>();
+        try (PackWriter writer = new PackWriter(repository)) {
+            for (int i = 0; i < count; i++) {
+                byte[] raw = new byte[bytes];
+                random.nextBytes(raw);
+                StoredChunk chunk = new StoredChunk(Blake3.hash(raw), bytes, false, ByteBuffer.wrap(raw));
+                chunks.put(chunk.id(), chunk);
+                ids.add(chunk.id());
+                writer.add(chunk);
+            }
+            writer.flush();
+        }
+        return ids;
+    }
+
+    private void backUp(List<ChunkId> ids) throws IOException {
+        new BackupStore(repository).create(BACKUP, new BucketBackup(List.of(), ids, "state"),
+                missing -> missing.stream().map(chunks::get).toList(), fence, Progress.NONE);
+    }
+
+    private long collect(List<ChunkId> live) throws IOException {
+        return BucketCollection.begin("id", fence, () -> {}).sweep(repository, (pieces, needed) -> live.forEach(needed), repository::fetch);
+    }
+
+    private void assertReadable(List<ChunkId> ids) throws IOException {
+        reopen();
+        assertEquals(Set.copyOf(ids), repository.evictable(ids, fence));
+    }
+
+    @Test
+    void readsTheStoredFormatsOfVersion1() throws IOException {
+        key = Optional.of(KEY);
+        for (String suffix : List.of(".plain", ".enc")) {
+            bucket.objects.clear();
+            try (InputStream in = getClass().getResourceAsStream("/bucket-objects.txt")) {
+                new String(in.readAllBytes(), StandardCharsets.US_ASCII).lines()
+                        .map(line -> line.split(" "))
+                        .filter(object -> object[0].endsWith(suffix))
+                        .forEach(object -> bucket.objects.put(object[0], HexFormat.of().parseHex(object[1])));
+            }
+            BucketBackup backup = new BackupStore(repository).read(BACKUP);
+            assertEquals("state", backup.state());
+            assertEquals(2, backup.chunks().size());
+            assertReadable(backup.chunks());
+        }
+    }
+
+    @Test
+    void splitsPacksAtTheirLimitsAndCoalescesReads() throws IOException {
+        List<ChunkId> large = upload(300, 65_536);
+        List<ChunkId> tiny = upload(66_000, 8);
+        assertEquals(4, bucket.objects.size());
+        assertReadable(large);
+        assertReadable(tiny);
+        bucket.ranges.clear();
+        repository.evictable(List.of(large.get(1), large.get(9), large.get(0)), fence);
+        assertEquals(List.of(2 * 65_540, 65_540), bucket.ranges);
+    }
+
+    @Test
+    void noDamagedByteLetsAllChunksBeEvicted() throws IOException {
+        for (Optional<DataKey> each : List.of(key, Optional.of(KEY))) {
+            key = each;
+            bucket.objects.clear();
+            List<ChunkId> ids = upload(2, 8);
+            byte[] pack = bucket.objects.firstEntry().getValue();
+            for (int at = 0; at < pack.length; at++) {
+                pack[at] ^= 1;
+                reopen();
+                assertTrue(repository.evictable(ids, fence).size() < 2, "byte " + at);
+                assertFalse(repository.health().problem().isEmpty());
+                pack[at] ^= 1;
+            }
+        }
+    }
+
+    @Test
+    void collectionKeepsRootsBackupsAndForeignObjects() throws IOException {
+        List<String> foreign = List.of("blobs/published", "clusters/c/packs/notes", "clusters/c2/packs/" + "0".repeat(32) + "-1.plain");
+        foreign.forEach(name -> bucket.objects.put(name, new byte[1]));
+        List<ChunkId> ids = upload(10, 1_000);
+        backUp(ids.subList(0, 2));
+        assertEquals(6 * 1_040, collect(ids.subList(2, 4)));
+        assertReadable(ids.subList(0, 4));
+        assertTrue(bucket.objects.keySet().containsAll(foreign));
+    }
+
+    @Test
+    void collectionMergesSmallPacks() throws IOException {
+        List<ChunkId> ids = new ArrayList<>();
+        for (int i = 0; i < 300; i++) {
+            ids.addAll(upload(1, 8));
+        }
+        collect(ids);
+        assertEquals(2, bucket.objects.size());
+        assertReadable(ids);
+    }
+
+    @Test
+    void collectionDeletesNothingIfABackupIsUnreadable() throws IOException {
+        List<ChunkId> ids = upload(2, 8);
+        backUp(ids);
+        bucket.objects.firstEntry().getValue()[30] ^= 1;
+        assertThrows(IOException.class, () -> collect(List.of()));
+        assertReadable(ids);
+    }
+
+    @Test
+    void collectionEncryptsContentAndIds() throws IOException {
+        List<ChunkId> ids = upload(2, 8);
+        backUp(ids);
+        String content = StandardCharsets.ISO_8859_1.decode(chunks.get(ids.get(0)).bytes().duplicate()).toString();
+        String id = new String(ids.get(0).toBytes(), 0, 8, StandardCharsets.ISO_8859_1);
+        assertTrue(bucket.contains(content) && bucket.contains(id) && repository.plainBytes() > 0);
+        key = Optional.of(KEY);
+        collect(List.of());
+        assertFalse(bucket.contains(content) || bucket.contains(id) || repository.plainBytes() > 0);
+        assertReadable(ids);
+        key = Optional.of(DataKey.generate());
+        assertTrue(assertThrows(IOException.class, () -> new BackupStore(repository).read(BACKUP)).getMessage().contains("--recovery-key"));
+    }
+
+    /** Never excludes anybody. BucketSimulation covers concurrency. */
+    private static final class Fence implements CollectionFence {
+        @Override
+        public State read() {
+            return new State(false, Set.of());
+        }
+
+        @Override
+        public void acquire(String collection) {}
+
+        @Override
+        public void revoke() {}
+
+        @Override
+        public boolean condemn(String collection, BucketUrl url, Set<String> packs) {
+            return true;
+        }
+    }
+
+    private static final class MemoryBucket implements Bucket {
+        private final NavigableMap<String, byte[]> objects = new TreeMap<>();
+        private final List<Integer> ranges = new ArrayList<>();
+
+        boolean contains(String bytes) {
+            return objects.values().stream().anyMatch(object -> new String(object, StandardCharsets.ISO_8859_1).contains(bytes));
+        }
+
+        @Override
+        public BucketUrl url() {
+            return new BucketUrl("memory", "", "", "none");
+        }
+
+        @Override
+        public Optional<byte[]> get(String name, int maxBytes) {
+            return Optional.ofNullable(objects.get(name));
+        }
+
+        @Override
+        public Optional<byte[]> get(String name, long offset, int length) {
+            ranges.add(length);
+            return get(name, 0).map(all -> Arrays.copyOfRange(all, (int) offset, (int) offset + length));
+        }
+
+        @Override
+        public void put(String name, byte[] content, int length) {
+            objects.put(name, Arrays.copyOf(content, length));
+        }
+
+        @Override
+        public List<Item> list(String prefix) {
+            return objects.keySet().stream().filter(name -> name.startsWith(prefix)).map(name -> new Item(name, objects.get(name).length)).toList();
+        }
+
+        @Override
+        public void delete(String name) {
+            objects.remove(name);
+        }
+    }
+}
