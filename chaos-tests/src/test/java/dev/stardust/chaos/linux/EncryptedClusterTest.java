@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import dev.stardust.chaos.Teardown;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -32,7 +33,8 @@ class EncryptedClusterTest {
     private static final int LIMIT_MS = PortableNodes.LIMIT_MS;
 
     private final int ports = LocalCluster.freePortBase(2);
-    private Path folder;
+    private final Teardown teardown = new Teardown();
+private Path folder;
     private Markers markers;
     private LocalCluster nodes;
     private Member first;
@@ -54,15 +56,16 @@ class EncryptedClusterTest {
                         "8000",
                         "--lazy-from-mib",
                         "1"));
-        first = nodes.add("node-1", "127.0.0.1", ports, PortableNodes::emulating);
+        teardown.add(() -> LocalCluster.deleteTree(folder));
+teardown.add(nodes);
+first = nodes.add("node-1", "127.0.0.1", ports, PortableNodes::emulating);
         nodes.form(LIMIT_MS);
         Cli.of(nodes, first).runLong("image", "build", "busybox").ok();
     }
 
     @AfterAll
     void stop() {
-        nodes.close();
-        LocalCluster.deleteTree(folder);
+        teardown.close();
     }
 
     private Cli.Answer cli(String line) throws Exception {

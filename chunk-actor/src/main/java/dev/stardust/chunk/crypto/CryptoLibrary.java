@@ -3,27 +3,27 @@ package dev.stardust.chunk.crypto;
 import jnr.ffi.annotations.IgnoreError;
 
 /**
- * Binds the cipher functions of OpenSSL 3 ({@code openssl/evp.h}). Public only because jnr-ffi implements it from
- * another class loader. Internal: not part of the supported API.
+ * Binds the cipher functions of libgcrypt ({@code gcrypt.h}), which return 0 on success. Public only because jnr-ffi
+ * implements it from another class loader. Internal: not part of the supported API.
  */
 @IgnoreError
 public interface CryptoLibrary {
-    int OPENSSL_init_crypto(long options, long settings);
+    /** Initializes the library. Returns 0 if the library is older than that version. */
+    long gcry_check_version(String oldest);
 
-    long EVP_CIPHER_fetch(long library, String algorithm, long properties);
+    int gcry_cipher_open(long handleAddress, int algorithm, int mode, int flags);
 
-    long EVP_CIPHER_CTX_new();
+    void gcry_cipher_close(long handle);
 
-    void EVP_CIPHER_CTX_free(long context);
+    int gcry_cipher_setkey(long handle, long key, long length);
 
-    /** EVP_CipherInit_ex2, which has six arguments, crashes when it is called through jnr-ffi. */
-    int EVP_EncryptInit_ex2(long context, long cipher, long key, long iv, long parameters);
+    int gcry_cipher_setiv(long handle, long iv, long length);
 
-    int EVP_DecryptInit_ex2(long context, long cipher, long key, long iv, long parameters);
+    int gcry_cipher_encrypt(long handle, long out, long outLength, long in, long inLength);
 
-    int EVP_CipherUpdate(long context, long out, long outLength, long in, int length);
+    int gcry_cipher_decrypt(long handle, long out, long outLength, long in, long inLength);
 
-    int EVP_CipherFinal_ex(long context, long out, long outLength);
+    int gcry_cipher_gettag(long handle, long tag, long length);
 
-    int EVP_CIPHER_CTX_ctrl(long context, int command, int length, long address);
+    int gcry_cipher_checktag(long handle, long tag, long length);
 }

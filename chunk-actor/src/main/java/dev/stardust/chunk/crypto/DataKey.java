@@ -131,12 +131,12 @@ public final class DataKey {
         return valid;
     }
 
-    /** Returns whether the host has libcrypto. Without it, encryption is fast only in a JVM with the C2 compiler. */
+    /** Returns whether the host has libgcrypt. Without it, encryption is fast only in a JVM with the C2 compiler. */
     public static boolean hasNativeCiphers() {
-        return NativeCipher.GCM != 0 && NativeCipher.XTS != 0;
+        return NativeCipher.AVAILABLE;
     }
 
-    /** Unlike the JDK, libcrypto does not support buffers that overlap. */
+    /** Unlike the JDK, libgcrypt does not support buffers that overlap. */
     private static boolean isNative(ByteBuffer in, ByteBuffer out) {
         return in.isDirect()
                 && out.isDirect()

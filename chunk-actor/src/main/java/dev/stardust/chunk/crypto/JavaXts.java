@@ -7,7 +7,7 @@ import java.security.GeneralSecurityException;
 import javax.crypto.Cipher;
 import javax.crypto.spec.SecretKeySpec;
 
-/** Implements XTS with the JDK's AES, for hosts without libcrypto. */
+/** Implements XTS with the JDK's AES, for hosts without libgcrypt. */
 final class JavaXts implements Xts {
     private static final int AES_BYTES = 16;
 

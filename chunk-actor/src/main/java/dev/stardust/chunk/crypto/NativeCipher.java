@@ -8,99 +8,94 @@ import java.nio.ByteOrder;
 import jnr.ffi.LibraryLoader;
 
 /**
- * One cipher context of the host's libcrypto. The JDK uses AES instructions only in code that C2 has compiled, which
- * workers and short commands do not run, and it has no XTS. Not thread safe.
+ * One AES-256 context of the host's libgcrypt. The JDK has no XTS, and uses AES instructions only in code from the C2
+ * compiler, which workers do not run. OpenSSL 3.0 takes 1.7 times as long on a CPU with VAES. Not thread safe.
  */
 final class NativeCipher {
-    private static final long INIT_NO_LOAD_CONFIG = 0x80;
+    static final int GCM = 9;
+    static final int XTS = 13;
 
-    /** OpenSSL would otherwise free its state at exit, while other threads still use it. */
-    private static final long INIT_NO_ATEXIT = 0x80000;
-
-    private static final int GET_TAG = 0x10;
-    private static final int SET_TAG = 0x11;
-    private static final int TAG_BYTES = 16;
-    private static final int IV_AT = 64;
-    private static final int LENGTH_AT = 80;
+    private static final int AES_256 = 9;
+    private static final int AES_BYTES = 16;
     private static final CryptoLibrary C = load();
     private static final Cleaner CLEANER = Cleaner.create();
 
-    /** The algorithms; 0 if the host lacks them. */
-    static final long GCM = fetch("AES-256-GCM");
+    static final boolean AVAILABLE = C != null && acceptsNonces();
 
-    static final long XTS = fetch("AES-256-XTS");
-
-    /** Holds the key, the IV and the output length. */
-    private final ByteBuffer arguments =
-            ByteBuffer.allocateDirect(LENGTH_AT + Integer.BYTES).order(ByteOrder.LITTLE_ENDIAN);
-
-    private final long address = NativeBuffer.addressOf(arguments);
-    private final long context;
+    private final ByteBuffer argument = ByteBuffer.allocateDirect(2 * DataKey.BYTES).order(ByteOrder.LITTLE_ENDIAN);
+    private final long address = NativeBuffer.addressOf(argument);
+    private final long handle;
     private boolean encrypting;
+    private long nextTweak = -1;
 
-    NativeCipher(long algorithm) {
-        long created = C.EVP_CIPHER_CTX_new();
-        if (created == 0) {
-            throw new OutOfMemoryError("cannot allocate a cipher context");
-        }
-        context = created;
-        CLEANER.register(this, () -> C.EVP_CIPHER_CTX_free(created));
-        check(C.EVP_EncryptInit_ex2(context, algorithm, 0, 0, 0));
+    NativeCipher(int mode) {
+        check(C.gcry_cipher_open(address, AES_256, mode, 0));
+        long opened = argument.getLong(0);
+        handle = opened;
+        CLEANER.register(this, () -> C.gcry_cipher_close(opened));
     }
 
     private static CryptoLibrary load() {
         try {
-            CryptoLibrary library =
-                    LibraryLoader.create(CryptoLibrary.class).failImmediately().load("libcrypto.so.3");
-            return library.OPENSSL_init_crypto(INIT_NO_LOAD_CONFIG | INIT_NO_ATEXIT, 0) == 1 ? library : null;
+            CryptoLibrary library = LibraryLoader.create(CryptoLibrary.class).failImmediately().load("libgcrypt.so.20");
+            return library.gcry_check_version("1.8.0") == 0 ? null : library;
         } catch (LinkageError e) {
             return null;
         }
     }
 
-    private static long fetch(String algorithm) {
-        return C == null ? 0 : C.EVP_CIPHER_fetch(0, algorithm, 0);
+    /** In FIPS mode, the library may refuse to encrypt with a nonce that the caller has chosen. */
+    private static boolean acceptsNonces() {
+        try {
+            NativeCipher trial = new NativeCipher(GCM);
+            trial.init(true, new byte[DataKey.BYTES], new byte[AES_BYTES]);
+            trial.update(trial.address, trial.address, AES_BYTES);
+            return true;
+        } catch (IllegalStateException e) {
+            return false;
+        }
     }
 
-    void init(boolean encrypts, byte[] key, byte[] iv) {
-        arguments.put(0, key).put(IV_AT, iv);
+    void init(boolean encrypts, byte[] key, byte[] nonce) {
+        init(encrypts, key);
+        argument.put(0, nonce);
+        check(C.gcry_cipher_setiv(handle, address, nonce.length));
+    }
+
+    void init(boolean encrypts, byte[] key) {
         encrypting = encrypts;
-        start(address);
+        argument.put(0, key);
+        check(C.gcry_cipher_setkey(handle, address, key.length));
     }
 
-    /** Starts another XTS data unit with the same key and direction. */
-    void tweak(long number) {
-        arguments.putLong(IV_AT, number);
-        start(0);
-    }
-
-    private void start(long key) {
-        check(
-                encrypting
-                        ? C.EVP_EncryptInit_ex2(context, 0, key, address + IV_AT, 0)
-                        : C.EVP_DecryptInit_ex2(context, 0, key, address + IV_AT, 0));
+    /** Processes one XTS block. The library then increments the tweak by itself. */
+    void block(long number, long in, long out) {
+        if (number != nextTweak) {
+            argument.putLong(0, number).putLong(Long.BYTES, 0);
+            check(C.gcry_cipher_setiv(handle, address, AES_BYTES));
+        }
+        update(in, out, Xts.BLOCK_BYTES);
+        nextTweak = number + 1;
     }
 
     void update(long in, long out, int length) {
-        check(C.EVP_CipherUpdate(context, out, address + LENGTH_AT, in, length));
+        check(encrypting ? C.gcry_cipher_encrypt(handle, out, length, in, length) : C.gcry_cipher_decrypt(handle, out, length, in, length));
     }
 
     void writeTag(long tag) {
-        check(C.EVP_CipherFinal_ex(context, tag, address + LENGTH_AT));
-        check(C.EVP_CIPHER_CTX_ctrl(context, GET_TAG, TAG_BYTES, tag));
+        check(C.gcry_cipher_gettag(handle, tag, AES_BYTES));
     }
 
     boolean verifyTag(long tag) {
-        check(C.EVP_CIPHER_CTX_ctrl(context, SET_TAG, TAG_BYTES, tag));
-        boolean valid = C.EVP_CipherFinal_ex(context, address, address + LENGTH_AT) == 1;
+        boolean valid = C.gcry_cipher_checktag(handle, tag, AES_BYTES) == 0;
         Reference.reachabilityFence(this);
         return valid;
     }
 
-    private void check(int result) {
+    private void check(int error) {
         Reference.reachabilityFence(this);
-        if (result != 1) {
-            throw new IllegalStateException("a cipher function of libcrypto failed");
+        if (error != 0) {
+            throw new IllegalStateException("a cipher function of libgcrypt failed with error " + error);
         }
     }
 }

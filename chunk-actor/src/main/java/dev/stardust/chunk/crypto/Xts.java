@@ -23,11 +23,7 @@ public interface Xts {
         NativeCipher cipher = new NativeCipher(NativeCipher.XTS);
         cipher.init(
                 encrypts,
-                ByteBuffer.allocate(2 * DataKey.BYTES).put(data).put(tweak).array(),
-                new byte[0]);
-        return (number, in, out) -> {
-            cipher.tweak(number);
-            cipher.update(in, out, BLOCK_BYTES);
-        };
+                ByteBuffer.allocate(2 * DataKey.BYTES).put(data).put(tweak).array());
+return cipher::block;
     }
 }

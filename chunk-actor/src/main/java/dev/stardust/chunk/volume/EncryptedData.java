@@ -1,5 +1,6 @@
 package dev.stardust.chunk.volume;
 
+import org.agrona.UnsafeApi;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.crypto.Xts;
@@ -92,7 +93,7 @@ final class EncryptedData implements DeltaData {
             decryption.apply((offset + at) / BLOCK_BYTES, stored.address() + at, address + at);
         }
         for (int at = 0; at < length; at += SECTOR_BYTES) {
-            if (NativeBuffer.isZero(stored.address() + at, SECTOR_BYTES)) {
+            if (UnsafeApi.getLong(stored.address() + at) == 0 && NativeBuffer.isZero(stored.address() + at, SECTOR_BYTES)) {
                 NativeBuffer.zero(address + at, SECTOR_BYTES);
             }
         }

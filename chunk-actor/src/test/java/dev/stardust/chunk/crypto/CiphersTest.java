@@ -12,7 +12,7 @@ import java.util.Random;
 import java.util.function.IntFunction;
 import org.junit.jupiter.api.Test;
 
-/** Compares libcrypto with the JDK, because a host may switch between them. */
+/** Compares libgcrypt with the JDK, because a host may switch between them. */
 class CiphersTest {
     private final DataKey key = DataKey.generate();
 
@@ -24,13 +24,13 @@ class CiphersTest {
 
     @Test
     void bothImplementationsOfXtsAgree() {
-        assertTrue(DataKey.hasNativeCiphers(), "libcrypto.so.3 is missing");
+        assertTrue(DataKey.hasNativeCiphers(), "libgcrypt.so.20 is missing");
         ByteBuffer plain = random(Xts.BLOCK_BYTES);
         for (boolean encrypts : List.of(true, false)) {
             Xts library = Xts.of(key, encrypts);
             Xts java = new JavaXts(
                     key.derive("xts data").encoded(), key.derive("xts tweak").encoded(), encrypts);
-            for (long number : List.of(0L, 1L, 1L << 40)) {
+            for (long number : List.of(0L, 1L, 1L, 255L, 256L, (1L << 32) - 1, 1L << 32)) {
                 NativeBuffer one = new NativeBuffer(Xts.BLOCK_BYTES);
                 NativeBuffer other = new NativeBuffer(Xts.BLOCK_BYTES);
                 library.apply(number, NativeBuffer.addressOf(plain), one.address());

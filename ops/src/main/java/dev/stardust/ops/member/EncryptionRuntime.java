@@ -51,7 +51,7 @@ public final class EncryptionRuntime {
             Keyring.add(data, new DataKey(keys.dataKey()));
             new PlainFiles(data).remove(member.identity().raftFolder(data));
             if (!DataKey.hasNativeCiphers()) {
-                LOG.warn("libcrypto.so.3 is missing, so encrypted disks are slow: install OpenSSL 3");
+                LOG.warn("libgcrypt.so.20 is missing, so encrypted disks are slow: install libgcrypt");
             }
         } else {
             Keyring.remove(data);

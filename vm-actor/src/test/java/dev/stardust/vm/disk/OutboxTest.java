@@ -1,5 +1,10 @@
 package dev.stardust.vm.disk;
 
+import dev.stardust.chunk.crypto.DataKey;
+import java.io.InputStream;
+import dev.stardust.chunk.crypto.Keyring;
+import java.nio.charset.StandardCharsets;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -65,6 +70,30 @@ class OutboxTest {
             outbox.flush();
             outbox.zero(0, BYTES);
             assertEquals(List.of(Outbox.EVENT), events);
+        }
+    }
+
+    @Test
+    void encryptedFileHoldsTheSameBytesAndDetectsDamage(@TempDir Path folder) throws IOException {
+        String text = "guest data".repeat(10_000);
+        NativeBuffer data = new NativeBuffer(text.length());
+        data.buffer().put(text.getBytes(StandardCharsets.US_ASCII));
+        Path path = folder.resolve(Outbox.FILE);
+        Keyring.add(folder, DataKey.generate());
+        try (OutboxFile file = new OutboxFile(path)) {
+            long end = file.write(file.write(0, data.address(), 5), data.address() + 5, data.capacity() - 5);
+            String stored = Files.readString(path, StandardCharsets.ISO_8859_1);
+            assertTrue(stored.startsWith("SDOUTBX1") && !stored.contains("guest data"));
+            assertEquals(32 + 3 * 32 + text.length(), stored.length(), "a header and three frames");
+            try (InputStream in = OutboxFile.read(path)) {
+                assertEquals(text, new String(in.readAllBytes(), StandardCharsets.US_ASCII));
+            }
+            file.truncate(end - 1);
+            try (InputStream in = OutboxFile.read(path)) {
+                assertThrows(IOException.class, in::readAllBytes);
+            }
+        } finally {
+            Keyring.remove(folder);
         }
     }
 }

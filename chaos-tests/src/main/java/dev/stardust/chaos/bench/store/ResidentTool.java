@@ -1,5 +1,7 @@
 package dev.stardust.chaos.bench.store;
 
+import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.manifest.RawFile;
 import dev.stardust.chunk.offline.LocalStore;
@@ -13,9 +15,15 @@ import java.util.Map;
 final class ResidentTool implements StoreTool {
     private final Map<Path, LocalStore> open = new HashMap<>();
 
+    private final boolean encrypted;
+
+    ResidentTool(boolean encrypted) {
+        this.encrypted = encrypted;
+    }
+
     @Override
     public String name() {
-        return "Stardust, resident";
+        return encrypted ? "Stardust, resident, encrypted" : "Stardust, resident";
     }
 
     @Override
@@ -25,7 +33,13 @@ final class ResidentTool implements StoreTool {
 
     @Override
     public void create(Path repository) throws IOException {
-        open.put(repository, LocalStore.open(repository));
+        open.put(repository, LocalStore.over(repository, chunks -> {
+            ChunkStore store = ChunkStore.open(chunks);
+            if (encrypted) {
+                store.encryptWith(DataKey.generate());
+            }
+            return store;
+        }));
     }
 
     @Override

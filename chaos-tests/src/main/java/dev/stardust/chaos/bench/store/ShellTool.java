@@ -22,12 +22,7 @@ record ShellTool(String name, List<String> programs, String create, String inges
                         "mkdir $R",
                         "$STARDUST image import --store $R --name $N $I",
                         "$STARDUST image export --store $R $N $T"),
-                new ShellTool(
-                        "borg zstd,3",
-                        List.of("borg"),
-                        "borg init -e none $R",
-                        "cd ${I%/*} && borg create --sparse -C zstd,3 --chunker-params buzhash,15,17,16,4095 $R::$N $N",
-                        "cd ${T%/*} && borg extract --sparse $R::$N && mv $N $T"),
+                borg("borg zstd,3", "none"),
                 new ShellTool(
                         "restic",
                         List.of("restic"),
@@ -54,7 +49,16 @@ record ShellTool(String name, List<String> programs, String create, String inges
                         "zstd -q -d $R/$N.zst -o $T"));
     }
 
-    @Override
+    static StoreTool borg(String name, String encryption) {
+return new ShellTool(
+                        name,
+                        List.of("borg"),
+                        "borg init -e " + encryption + " $R",
+                        "cd ${I%/*} && borg create --sparse -C zstd,3 --chunker-params buzhash,15,17,16,4095 $R::$N $N",
+                        "cd ${T%/*} && borg extract --sparse $R::$N && mv $N $T");
+}
+
+@Override
     public void create(Path repository) {
         run(create, repository, null, null);
     }
@@ -76,6 +80,7 @@ record ShellTool(String name, List<String> programs, String create, String inges
                 // A private home directory, so that no cache from another run helps.
                 "HOME", repository.resolveSibling("home").toString(),
                 "RESTIC_PASSWORD", "none",
+"BORG_PASSPHRASE", "none",
                 "BORG_UNKNOWN_UNENCRYPTED_REPO_ACCESS_IS_OK", "yes"));
         if (image != null) {
             environment.put("I", image.toString());

@@ -116,6 +116,9 @@ public final class StoreCommand implements Callable<Integer> {
         all.put("backup", (folder, report) -> new BackupPart(folder, images(), rounds).addTo(report));
         all.put("cold-bucket", (folder, report) -> new ColdBucketPart(folder, images().get(1)).addTo(report));
         all.put("tools", this::compareTools);
+        all.put("encrypted-import", (folder, report) -> new StoreRounds(images(), folder, System.err).run(List.of(new ResidentTool(true), ShellTool.borg("borg zstd,3, encrypted", "repokey")), rounds).addTo(report));
+all.put("encrypted-layer", (folder, report) -> new EncryptedLayerPart(folder, rounds).addTo(report));
+all.put("tools", this::compareTools);
         return all;
     }
 
@@ -163,7 +166,7 @@ public final class StoreCommand implements Callable<Integer> {
     }
 
     private List<StoreTool> wanted() {
-        List<StoreTool> all = new ArrayList<>(List.of(new ResidentTool()));
+        List<StoreTool> all = new ArrayList<>(List.of(new ResidentTool(false)));
         all.addAll(ShellTool.all());
         if (tools != null) {
             all.removeIf(tool -> tools.stream().noneMatch(tool.name()::startsWith));

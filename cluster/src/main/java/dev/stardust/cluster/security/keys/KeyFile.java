@@ -102,13 +102,21 @@ final class KeyFile {
             return;
         }
         try (FileChannel old = FileChannel.open(path, StandardOpenOption.WRITE)) {
-            store(key.get(), false);
+            boolean isOnlyName = isOnlyName();
+store(key.get(), false);
             // The freed block would otherwise keep the key in plain text, or under a retired master key.
-            old.write(ByteBuffer.allocate(MAX_BYTES));
+            if (isOnlyName) {
+old.write(ByteBuffer.allocate(MAX_BYTES));
             old.force(false);
+}
         } finally {
             masters = isWrappedBy(next.get(0)) ? next : previous;
         }
+    }
+
+    /** Another link to the file may be the user's backup. */
+    private boolean isOnlyName() throws IOException {
+        return !Files.isSymbolicLink(path) && path.getFileSystem().supportedFileAttributeViews().contains("unix") && Files.getAttribute(path, "unix:nlink").equals(1);
     }
 
     private byte[] content(ClusterKey key) {

@@ -1,0 +1,141 @@
+package dev.stardust.chaos.linux;
+
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import dev.stardust.chaos.Cli;
+import dev.stardust.ops.resource.Clusters;
+import dev.stardust.vm.layout.DataLayout;
+import java.nio.file.Files;
+import java.io.IOException;
+import java.util.List;
+import dev.stardust.ops.demo.LocalCluster;
+import java.util.Map;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import java.nio.file.Path;
+import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.cluster.registry.StateCipher;
+import org.junit.jupiter.api.Tag;
+import dev.stardust.chaos.Teardown;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import java.util.UUID;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+/** Encrypts two hosts whose nodes are killed meanwhile, and then rotates, loses and recovers their keys. */
+@Tag("soak")
+@Tag("linux-portable")
+@Timeout(900)
+class EncryptionKeysTest {
+    private static final int LIMIT_MS = PortableNodes.LIMIT_MS;
+
+    @TempDir
+    Path folder;
+
+    private final Teardown teardown = new Teardown();
+    private final int ports = LocalCluster.freePortBase(2);
+    private Markers markers;
+    private LocalCluster nodes;
+
+    @BeforeEach
+    void prepare() throws IOException {
+        markers = new Markers(folder);
+        nodes = teardown.add(new LocalCluster(folder, List.of("--hypervisor", "qemu")));
+    }
+
+    @AfterEach
+    void stop() {
+        teardown.close();
+    }
+
+    private Cli.Answer cli(Member member, String line) throws Exception {
+        return Cli.of(nodes, member).run(line.split(" ", -1));
+    }
+
+    private static void configure(Member member, String... lines) throws IOException {
+        Files.write(Files.createDirectories(member.data()).resolve("node.yaml"), List.of(lines));
+    }
+
+    private Path newMasterKey(String name) throws IOException {
+        return Files.writeString(folder.resolve(name), UUID.randomUUID() + "\n");
+    }
+
+    private void restart(Member member) throws IOException {
+        LocalCluster.killNode(member);
+        nodes.start(member);
+        nodes.awaitState(member, "member", LIMIT_MS);
+    }
+
+    private void assertStartFails(Member member, String reason) throws Exception {
+        LocalCluster.killNode(member);
+        assertEquals(6, nodes.start(member).waitFor());
+        String log = Files.readString(member.data().resolve("node.log"));
+        assertTrue(log.substring(log.lastIndexOf("stardust: ")).contains(reason), log);
+    }
+
+    private void assertImageIsIntact(Member member) throws Exception {
+        Path copy = folder.resolve("copy-" + UUID.randomUUID());
+        cli(member, "image export disk " + copy).ok();
+        assertEquals(-1, Files.mismatch(folder.resolve("disk"), copy));
+        assertEquals("", markers.findIn(member.data()));
+    }
+
+    @Test
+    void encryptionResumesAfterNodesAreKilled() throws Exception {
+        Member first = nodes.add(1, ports);
+        Member second = nodes.add(2, ports);
+        configure(first, "master-key-file: " + newMasterKey("one"));
+        configure(second, "master-key-command: cat " + newMasterKey("two"));
+        nodes.form(LIMIT_MS);
+        cli(first, "image import --name disk " + markers.file("disk")).ok();
+        cli(first, "node label node-1 secret=" + markers.text("label", UUID.randomUUID().toString())).ok();
+        assertTrue(markers.findIn(second.data()).matches("(?s)disk in segments/.*label in raft/.*"));
+        cli(first, "cluster export-key " + folder + "/recovery").ok();
+
+        for (Member victim : nodes.members()) {
+            nodes.client(first).post("/cluster/encryption", Map.of());
+            LocalCluster.await("the host switches", LIMIT_MS, () -> DataLayout.isEncrypted(victim.data()));
+            restart(victim);
+            assertNotEquals("encrypted", cli(first, "cluster encrypt --status -o json").json().path("state").asText());
+        }
+        assertTrue(cli(second, "cluster encrypt").ok().out().contains("the cluster is encrypted"));
+        assertImageIsIntact(first);
+        assertImageIsIntact(second);
+
+        newMasterKey("two");
+        assertTrue(cli(first, "cluster rotate-key").ok().out().matches("(?s)node-1 still .*node-2 now .*"));
+        Files.delete(folder.resolve("two"));
+        cli(first, "cluster rotate-key").refused(6, "node-2", "exit code 1");
+    }
+
+    @Test
+    void wrongOrMissingKeysDestroyNothing() throws Exception {
+        Member host = nodes.add(1, ports);
+        String master = "master-key-file: " + newMasterKey("master");
+        configure(host, master);
+        nodes.form(LIMIT_MS);
+        cli(host, "image import --name disk " + markers.file("disk")).ok();
+        cli(host, "cluster export-key " + folder + "/master").refused(2, "new file");
+        cli(host, "cluster export-key " + folder + "/recovery").ok();
+        cli(host, "cluster encrypt").ok();
+        cli(host, "cluster backup " + folder + "/backup").ok();
+        assertEquals(StateCipher.VERSION, SealedJson.read(folder.resolve("backup"), Clusters.Backup.KIND, Clusters.Backup.VERSION, Clusters.Backup.class).entries()[0]);
+
+        configure(host, "name: node-1");
+        assertStartFails(host, "no master key");
+        newMasterKey("master");
+        configure(host, master);
+        assertStartFails(host, "another master key");
+        configure(host, master, "recovery-key-file: " + folder + "/recovery");
+        restart(host);
+        cli(host, "image rm disk").ok();
+        cli(host, "cluster restore --yes " + folder + "/backup").ok();
+        assertImageIsIntact(host);
+
+        Member keyless = nodes.add(2, ports);
+        nodes.start(keyless);
+        nodes.awaitState(keyless, "standby", LIMIT_MS);
+        cli(keyless, "cluster join 127.0.0.1:" + ports).refused(6, "--master-key-file");
+    }
+}

@@ -1,0 +1,96 @@
+package dev.stardust.cluster.security.keys;
+
+import java.nio.file.Files;
+import java.util.HexFormat;
+import java.io.IOException;
+import java.io.InputStream;
+import java.util.List;
+import java.util.Optional;
+import java.nio.file.Path;
+import java.nio.charset.StandardCharsets;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.Test;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+class HostKeysTest {
+    private static final String OLD = "a".repeat(32);
+    private static final String NEW = "b".repeat(32);
+
+    @TempDir
+    Path directory;
+
+    private final ClusterKey key = ClusterKey.generate();
+
+    private Path file() {
+        return directory.resolve("cluster.key");
+    }
+
+    private HostKeys open(String masters) throws IOException {
+        HostKeys keys = new HostKeys(file(), directory.resolve("encrypted"));
+        keys.useMasterKeys(masters);
+        return keys;
+    }
+
+    private HostKeys encryptedHost() throws IOException {
+        HostKeys keys = open(OLD);
+        keys.install(key.encoded());
+        keys.markEncrypted();
+        return keys;
+    }
+
+    @Test
+    void plainKeyFileIsWrappedAndOverwritten() throws IOException {
+        String secret = Files.readString(Files.write(file(), key.encoded())).strip().split(" ", -1)[2];
+        try (InputStream formerBlocks = Files.newInputStream(file())) {
+            assertEquals(Optional.of(key.id()), open(OLD).id());
+            assertFalse(Files.readString(file()).contains(secret));
+            assertFalse(new String(formerBlocks.readAllBytes(), StandardCharsets.US_ASCII).contains(secret));
+        }
+    }
+
+    @Test
+    void backupThatIsAHardLinkIsNotOverwritten() throws IOException {
+        Path backup = Files.createLink(directory.resolve("backup"), Files.write(file(), key.encoded()));
+        open(OLD);
+        assertArrayEquals(key.encoded(), Files.readAllBytes(backup));
+    }
+
+    @Test
+    void rotationKeepsTheDataKeyWhereverItIsInterrupted() throws IOException {
+        HostKeys running = encryptedHost();
+        byte[] before = Files.readAllBytes(file());
+        assertThrows(IOException.class, () -> running.useMasterKeys("too short"));
+        running.useMasterKeys(NEW);
+        for (byte[] afterCrash : List.of(Files.readAllBytes(file()), before)) {
+            Files.write(file(), afterCrash);
+            assertArrayEquals(running.dataKey(), open(NEW + "\n" + OLD).dataKey());
+            assertArrayEquals(running.dataKey(), open(NEW).dataKey());
+            assertTrue(open(OLD).whyLocked().isPresent());
+        }
+    }
+
+    @Test
+    void wrongKeysChangeNothingAndTheRecoveryKeyUnlocks() throws IOException {
+        byte[] dataKey = encryptedHost().dataKey();
+        String before = Files.readString(file());
+        HostKeys locked = open(NEW);
+        assertTrue(locked.whyLocked().orElseThrow().endsWith("another master key"));
+        assertThrows(IOException.class, () -> locked.install(ClusterKey.generate().encoded()));
+        assertEquals(before, Files.readString(file()));
+        locked.install(key.encoded());
+        assertArrayEquals(dataKey, open(NEW).dataKey());
+        Files.delete(file());
+        assertTrue(open(NEW).whyLocked().orElseThrow().endsWith("is missing"));
+    }
+
+    @Test
+    void formatsAreStable() throws IOException {
+        Files.writeString(file(), "stardust-wrapped-key-1 7dac60df8d33f30c44669ef9262f17f5 e60b305d8dd4e053b3da6a62" + "f5e18998:zX8_cNICaSCJ0gKsY-Er6NEZwtTQTz_p9D1Y2lhJwaVg9saBanDaDkQDB0STquc_dmy8BVh" + "qQKu0DTfcezDjljLpalcvl_5917g52DOLKwlVVBd_FqsXRLh1_lHvP127mdAfA0M-G4o4mD2FQjMW5jm" + "xo_Lk6ilJVP4fD6e2G3afwylJW4YRzQR0QVqsOZLnH7havYg");
+HexFormat hex = HexFormat.of();
+assertEquals("ba9cc05e3dc31e18acdb1c980e5870f9446211d08285251ad5e29654a9825770", hex.formatHex(open(OLD).dataKey()));
+assertArrayEquals(new byte[] {1, 2, 3}, open(OLD).plain(hex.parseHex("02e81664f9a38344fb901e0f2e0c78ff509f78291a950215871213e79c82b97d8322a838")));
+    }
+}
