@@ -74,10 +74,17 @@ class EncryptionKeysTest {
         assertTrue(log.substring(log.lastIndexOf("stardust: ")).contains(reason), log);
     }
 
-    private void assertImageIsIntact(Member member) throws Exception {
-        Path copy = folder.resolve("copy-" + UUID.randomUUID());
-        cli(member, "image export disk " + copy).ok();
-        assertEquals(-1, Files.mismatch(folder.resolve("disk"), copy));
+    private void importVolume(Member member) throws Exception {
+        Path files = Files.createDirectory(folder.resolve("files"));
+        Files.move(markers.file("disk"), files.resolve("disk"));
+        cli(member, "volume import disk " + files).ok();
+        cli(member, "volume export disk " + folder + "/disk.ext4").ok();
+    }
+
+    private void assertVolumeIsIntact(Member member) throws Exception {
+        Path copy = folder.resolve(UUID.randomUUID() + ".ext4");
+        cli(member, "volume export disk " + copy).ok();
+        assertEquals(-1, Files.mismatch(folder.resolve("disk.ext4"), copy));
         assertEquals("", markers.findIn(member.data()));
     }
 
@@ -88,7 +95,7 @@ class EncryptionKeysTest {
         configure(first, "master-key-file: " + newMasterKey("one"));
         configure(second, "master-key-command: cat " + newMasterKey("two"));
         nodes.form(LIMIT_MS);
-        cli(first, "image import --name disk " + markers.file("disk")).ok();
+        importVolume(first);
         cli(first, "node label node-1 secret=" + markers.text("label", UUID.randomUUID().toString())).ok();
         assertTrue(markers.findIn(second.data()).matches("(?s)disk in segments/.*label in raft/.*"));
         cli(first, "cluster export-key " + folder + "/recovery").ok();
@@ -100,8 +107,8 @@ class EncryptionKeysTest {
             assertNotEquals("encrypted", cli(first, "cluster encrypt --status -o json").json().path("state").asText());
         }
         assertTrue(cli(second, "cluster encrypt").ok().out().contains("the cluster is encrypted"));
-        assertImageIsIntact(first);
-        assertImageIsIntact(second);
+        assertVolumeIsIntact(first);
+        assertVolumeIsIntact(second);
 
         newMasterKey("two");
         assertTrue(cli(first, "cluster rotate-key").ok().out().matches("(?s)node-1 still .*node-2 now .*"));
@@ -115,7 +122,7 @@ class EncryptionKeysTest {
         String master = "master-key-file: " + newMasterKey("master");
         configure(host, master);
         nodes.form(LIMIT_MS);
-        cli(host, "image import --name disk " + markers.file("disk")).ok();
+        importVolume(host);
         cli(host, "cluster export-key " + folder + "/master").refused(2, "new file");
         cli(host, "cluster export-key " + folder + "/recovery").ok();
         cli(host, "cluster encrypt").ok();
@@ -129,9 +136,9 @@ class EncryptionKeysTest {
         assertStartFails(host, "another master key");
         configure(host, master, "recovery-key-file: " + folder + "/recovery");
         restart(host);
-        cli(host, "image rm disk").ok();
+        
         cli(host, "cluster restore --yes " + folder + "/backup").ok();
-        assertImageIsIntact(host);
+        assertVolumeIsIntact(host);
 
         Member keyless = nodes.add(2, ports);
         nodes.start(keyless);

@@ -1,5 +1,7 @@
 package dev.stardust.chaos.bench.store;
 
+import java.nio.file.Files;
+import java.util.UUID;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.io.IOException;
@@ -15,7 +17,7 @@ import java.util.stream.Stream;
 import dev.stardust.chaos.report.Summary;
 import dev.stardust.chaos.Teardown;
 import java.util.concurrent.TimeUnit;
-/** Compares a Linux guest's disk throughput with and without background work on its disk. */
+/** Compares a Linux guest's disk throughput with and without background work on its disk, or encryption. */
 record GuestIoPart(Path folder, int rounds) {
     private static final String VM = "io";
     private static final String PLAIN = "plain";
@@ -88,6 +90,33 @@ record GuestIoPart(Path folder, int rounds) {
                             + " before, and at %.0f MiB/s afterwards.",
                     node.cluster().client(node.member()).get("/vms/" + VM).path("hypervisor").asText(),
                     rounds, Summary.of(rates).median(), backlog.median("before", READ_BACKLOG), backlog.median("after", READ_BACKLOG)));
+            report.add(results.table());
+        }
+    }
+
+    /** Alternates between guests on a plain and on an encrypted node, so that both see the same load of the host. */
+    void addEncryptedTo(Report report) throws IOException {
+        try (Teardown teardown = new Teardown()) {
+            Path master = Files.writeString(folder.resolve("master"), UUID.randomUUID().toString());
+            Files.writeString(Files.createDirectories(folder.resolve("e/node-1")).resolve("node.yaml"), "master-key-file: " + master);
+            GuestNode plain = GuestNode.start(Files.createDirectory(folder.resolve("p")), teardown);
+            GuestNode encrypted = GuestNode.start(folder.resolve("e"), teardown);
+            encrypted.cli("cluster export-key " + folder.resolve("recovery"));
+            encrypted.cli("cluster encrypt");
+            for (GuestNode node : List.of(plain, encrypted)) {
+                node.cli("image build busybox");
+                node.cli("cluster set dedup off");
+                node.cli("run -d --name " + VM + " busybox sleep 100000");
+                new Results().measure(PLAIN, node, LOADS); // Warms up the worker.
+            }
+            Results results = new Results();
+            for (int i = 0; i < rounds; i++) {
+                for (Load load : LOADS) {
+                    results.measure(PLAIN, plain, List.of(load));
+                    results.measure("encrypted", encrypted, List.of(load));
+                }
+            }
+            report.add("Direct I/O of a Linux guest, with its writable layer in the host's page cache, as medians of " + rounds + " rounds.");
             report.add(results.table());
         }
     }

@@ -117,6 +117,7 @@ public final class StoreCommand implements Callable<Integer> {
         all.put("cold-bucket", (folder, report) -> new ColdBucketPart(folder, images().get(1)).addTo(report));
         all.put("tools", this::compareTools);
         all.put("encrypted-import", (folder, report) -> new StoreRounds(images(), folder, System.err).run(List.of(new ResidentTool(true), ShellTool.borg("borg zstd,3, encrypted", "repokey")), rounds).addTo(report));
+all.put("encrypted-io", (folder, report) -> new GuestIoPart(folder, rounds).addEncryptedTo(report));
 all.put("encrypted-layer", (folder, report) -> new EncryptedLayerPart(folder, rounds).addTo(report));
 all.put("tools", this::compareTools);
         return all;
