@@ -34,6 +34,7 @@ import java.util.stream.Stream;
  */
 public final class ChunkMover {
     private final ChunkStore store;
+    private final RecordLookup lookup;
     private final ChunkIndex index;
     private final SegmentLedger ledger;
     private final SegmentLog segments;
@@ -48,8 +49,9 @@ public final class ChunkMover {
         void redirect(Set<ChunkId> moved) throws IOException;
     }
 
-    ChunkMover(ChunkStore store, ChunkIndex index, SegmentLedger ledger, Lock noReaders) {
+    ChunkMover(ChunkStore store, RecordLookup lookup, ChunkIndex index, SegmentLedger ledger, Lock noReaders) {
         this.store = store;
+        this.lookup = lookup;
         this.index = index;
         this.ledger = ledger;
         this.segments = ledger.segments();
@@ -192,7 +194,7 @@ public final class ChunkMover {
                 ChunkCodec.verify(chunk);
                 return OptionalLong.of(ledger.appendCopy(target, chunk));
             } catch (CorruptChunkException e) {
-                store.quarantine(segment, ChunkIndex.offset(place), fingerprint(id));
+                lookup.quarantine(segment, ChunkIndex.offset(place), fingerprint(id));
             }
         }
         return OptionalLong.empty();

@@ -45,7 +45,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     private final ConcurrentHashMap<ChunkId, Integer> pins = new ConcurrentHashMap<>();
 
     private final Writers writers = new Writers();
-    private final Quarantine quarantine;
+    private final RecordLookup lookup;
 
     /** Every operation holds the read lock. Closing files takes the write lock. */
     private final ReentrantReadWriteLock life = new ReentrantReadWriteLock();
@@ -57,17 +57,18 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
 
     private final ChunkMover mover;
     private final TierReads reads = new TierReads();
-    private volatile Consumer<ChunkId> readListener = id -> {};
+
     private boolean closed;
     private volatile int zstdLevel = ChunkCodec.DEFAULT_LEVEL;
 
     private ChunkStore(Path folder, int segmentBytes, FileOpener opener, DirectoryLock folderLock) throws IOException {
         this.folder = folder;
         this.folderLock = folderLock;
-        quarantine = new Quarantine(folder);
+        Quarantine quarantine = new Quarantine(folder);
         ledger = new SegmentLedger(folder, segmentBytes, opener, index, quarantine);
         segments = ledger.segments();
-        mover = new ChunkMover(this, index, ledger, life.writeLock());
+        lookup = new RecordLookup(index, segments, quarantine, reads);
+        mover = new ChunkMover(this, lookup, index, ledger, life.writeLock());
     }
 
     /**
@@ -143,7 +144,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
 
     /** Reports each chunk whose content this process reads. Internal: not part of the supported API. */
     public void onRead(Consumer<ChunkId> listener) {
-        readListener = listener;
+        lookup.onRead(listener);
     }
 
     SegmentKeys keys() {
@@ -177,7 +178,9 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         enter();
         try {
             // Compressed outside the lock, and only when it is new.
-            return touchIfPresent(id) ? 0 : ledger.append(ChunkCodec.encode(id, raw, zstdLevel), this::touchIfPresent);
+            return lookup.touchIfPresent(id)
+                    ? 0
+                    : ledger.append(ChunkCodec.encode(id, raw, zstdLevel), lookup::touchIfPresent);
         } finally {
             leave();
         }
@@ -192,11 +195,11 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     public int put(StoredChunk chunk) throws IOException {
         enter();
         try {
-            if (touchIfPresent(chunk.id())) {
+            if (lookup.touchIfPresent(chunk.id())) {
                 return 0;
             }
             ChunkCodec.decode(chunk);
-            return ledger.append(chunk, this::touchIfPresent);
+            return ledger.append(chunk, lookup::touchIfPresent);
         } finally {
             leave();
         }
@@ -207,7 +210,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     public boolean has(ChunkId id) throws IOException {
         enter();
         try {
-            return touchIfPresent(id);
+            return lookup.touchIfPresent(id);
         } finally {
             leave();
         }
@@ -228,48 +231,18 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     private Optional<ChunkLocation> locate(ChunkId id, boolean keeps) throws IOException {
         enter();
         try {
-            Hit hit = find(id);
-            return hit == null || (keeps && !index.touch(ChunkIndex.fingerprint(id), hit.place))
+            RecordLookup.Hit hit = lookup.find(id);
+            return hit == null || (keeps && !index.touch(ChunkIndex.fingerprint(id), hit.place()))
                     ? Optional.empty()
                     : Optional.of(new ChunkLocation(
-                            hit.segment.number(),
-                            hit.offset,
-                            hit.header.storedLength(),
-                            hit.header.rawLength(),
-                            hit.header.compressed()));
+                            hit.segment().number(),
+                            hit.offset(),
+                            hit.header().storedLength(),
+                            hit.header().rawLength(),
+                            hit.header().compressed()));
         } finally {
             leave();
         }
-    }
-
-    /** Converts a chunk that was read. */
-    @FunctionalInterface
-    private interface Use<T> {
-        T of(StoredChunk chunk) throws CorruptChunkException;
-    }
-
-    /** Reads a chunk. A damaged chunk is quarantined, so that a later put can store a good copy. */
-    private <T> T readOrQuarantine(Hit hit, Use<T> use) throws IOException {
-        try {
-            return use.of(hit.read(keys()));
-        } catch (CorruptChunkException e) {
-            quarantine(hit.segment.number(), hit.offset, ChunkIndex.fingerprint(hit.header.id()));
-            throw e;
-        }
-    }
-
-    /** Like {@link #readOrQuarantine}, and counts as a use of the chunk. */
-    private <T> T use(Hit hit, Use<T> use) throws IOException {
-        long startNs = System.nanoTime();
-        T result = readOrQuarantine(hit, use);
-        reads.record(SegmentDirectory.of(hit.segment.number()).level(), 1, System.nanoTime() - startNs);
-        readListener.accept(hit.header.id());
-        return result;
-    }
-
-    void quarantine(int segment, int offset, long fingerprint) throws IOException {
-        quarantine.add(segment, offset);
-        index.remove(fingerprint, ChunkIndex.place(segment, offset));
     }
 
     /**
@@ -280,8 +253,8 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     public Optional<byte[]> get(ChunkId id) throws IOException {
         enter();
         try {
-            Hit hit = find(id);
-            return hit == null ? Optional.empty() : Optional.of(use(hit, ChunkCodec::decode));
+            RecordLookup.Hit hit = lookup.find(id);
+            return hit == null ? Optional.empty() : Optional.of(lookup.use(hit, ChunkCodec::decode));
         } finally {
             leave();
         }
@@ -291,15 +264,15 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     public void read(ChunkId id, int rawLength, long address) throws IOException {
         enter();
         try {
-            Hit hit = find(id);
+            RecordLookup.Hit hit = lookup.find(id);
             if (hit == null) {
                 throw new ChunkMissingException(id);
             }
-            if (hit.header.rawLength() != rawLength) {
+            if (hit.header().rawLength() != rawLength) {
                 throw new CorruptChunkException(
-                        "chunk " + id + " has " + hit.header.rawLength() + " bytes, not " + rawLength);
+                        "chunk " + id + " has " + hit.header().rawLength() + " bytes, not " + rawLength);
             }
-            use(hit, chunk -> {
+            lookup.use(hit, chunk -> {
                 ChunkCodec.decode(chunk, address);
                 return chunk;
             });
@@ -312,11 +285,11 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     public Optional<StoredChunk> getStored(ChunkId id) throws IOException {
         enter();
         try {
-            Hit hit = find(id);
+            RecordLookup.Hit hit = lookup.find(id);
             if (hit == null) {
                 return Optional.empty();
             }
-            StoredChunk c = readOrQuarantine(hit, chunk -> chunk);
+            StoredChunk c = lookup.readOrQuarantine(hit, chunk -> chunk);
             byte[] copy = new byte[c.bytes().remaining()];
             c.bytes().get(c.bytes().position(), copy);
             return Optional.of(new StoredChunk(id, c.rawLength(), c.compressed(), ByteBuffer.wrap(copy)));
@@ -401,31 +374,6 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     }
 
     /**
-     * Returns a chunk's record, or null. A record with a damaged header is treated as missing, so that a put repairs
-     * it.
-     */
-    private Hit find(ChunkId id) throws IOException {
-        for (int nth = 0; ; nth++) {
-            long place = index.find(id, nth);
-            if (place == 0) {
-                return null;
-            }
-            SegmentFile segment = segments.file(ChunkIndex.segment(place));
-            int offset = ChunkIndex.offset(place);
-            SegmentFormat.Header h = RecordReader.local().header(segment.file(), offset);
-            if (h != null && h.id().equals(id)) {
-                return new Hit(place, segment, offset, h);
-            }
-        }
-    }
-
-    /** Returns whether the chunk is stored, and protects it from a running garbage collection. */
-    private boolean touchIfPresent(ChunkId id) throws IOException {
-        Hit hit = find(id);
-        return hit != null && index.touch(ChunkIndex.fingerprint(id), hit.place);
-    }
-
-    /**
      * Runs garbage collection: frees the chunks that are neither referenced by the root nor pinned. It waits for
      * writers that already hold a lease, but reads and writes continue. It is safe to interrupt or crash at any point.
      *
@@ -505,7 +453,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
             if (number >= from) {
                 List<Damage> damages = scrubber.scrub(number);
                 for (Damage d : damages) {
-                    quarantine(d.segment(), d.offset(), d.fingerprint());
+                    lookup.quarantine(d.segment(), d.offset(), d.fingerprint());
                 }
                 listener.checked(number);
             }
@@ -617,12 +565,5 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
 
     private void leave() {
         life.readLock().unlock();
-    }
-
-    private record Hit(long place, SegmentFile segment, int offset, SegmentFormat.Header header) {
-        StoredChunk read(SegmentKeys keys) throws IOException {
-            RecordReader reader = RecordReader.local();
-            return reader.decode(header, reader.payload(segment.file(), offset, header), keys, segment.number());
-        }
     }
 }

@@ -11,6 +11,7 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.chunk.StoredChunk;
+import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.testing.Disposal;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -321,5 +322,21 @@ class ChunkStoreDamageTest {
         assertThrows(IOException.class, store::sync);
         assertThrows(IOException.class, () -> store.put(ByteBuffer.wrap(data(2))));
         store.close();
+    }
+
+    @Test
+    void anEncryptedSegmentOfVersion2IsRead() throws IOException {
+        Files.write(
+                segment(dir),
+                HexFormat.of()
+                        .parseHex("53445345474d4e540200000000000000229d0941bb4f4a0191aa8265e4bca0ed1f5fbf1a030bce34"
+                                + "00000000000000000000000000000000000000002b82195a43484e4b020002001f000000533e94f6"
+                                + "b177ec1bf26dfb3b7010d473e6d44713b29b765b99c6e60ecbfae742de496543f820c58d00000000"
+                                + "55b811d8508551388cd15cef25371441720c17c432a2dd29569094dac99a4500"));
+        try (ChunkStore store = ChunkStore.open(dir)) {
+            store.encryptWith(new DataKey(new byte[32]));
+            byte[] content = {1, 2, 3};
+            assertArrayEquals(content, store.fetch(Blake3.hash(content)));
+        }
     }
 }
