@@ -1,5 +1,12 @@
 package dev.stardust.chaos.linux;
 
+import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.ops.member.FileWork;
+import dev.stardust.ops.demo.GuestLog;
+import dev.stardust.vm.start.HostDisks;
+import dev.stardust.chunk.volume.OverlayFiles;
+import java.util.Random;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -227,5 +234,23 @@ class PortableDedupTest {
         verify("killed");
         pair.remove("killed");
         operator.out("volume rm killed");
+    }
+
+    /** The test guest runs on Stardust's own VMM wherever the host has KVM, and verifies all that it reads. */
+    @Test
+    @Tag("soak")
+    void aGuestThatKeepsRewritingItsDiskReadsWhatItWrote(@TempDir Path folder) throws Exception {
+        byte[] image = new byte[64 << 20];
+        new Random(1).nextBytes(image);
+        operator.out("image import --name churn " + Files.write(folder.resolve("churn"), image));
+        pair.cli().run("run", "--name=churn", "--host=node-1", "--memory=32MiB", "--image=churn",
+                "--args=fill_mib=4 ws_mib=1 rate_mibs=0 disk_kibs=192 disk_ws_mib=32 hb_ms=250").ok();
+        operator.out("cluster set collect-after 1");
+        DiskLayers disk = HostDisks.layers(pair.first().vmFolder("churn"), 0);
+        await("three passes are committed", () -> FileWork.done(() -> OverlayFiles.active(disk)).filter(overlay -> overlay.generation() >= 3).isPresent());
+        assertEquals(List.of(), GuestLog.read(pair.first().serialLog("churn")).complaints());
+        assertEquals("running", operator.of("churn", "state"));
+        pair.remove("churn");
+        operator.out("image rm churn");
     }
 }

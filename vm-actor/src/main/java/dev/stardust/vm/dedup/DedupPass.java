@@ -1,5 +1,6 @@
 package dev.stardust.vm.dedup;
 
+import java.util.function.BooleanSupplier;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.ChunkNode;
@@ -27,11 +28,13 @@ final class DedupPass implements ChunkSink {
     private final HostDisks disks;
     private final DiskHolds.Task task;
     private final Pace pace;
+ private final BooleanSupplier enabled;
     private final File device;
     private final long leastFreeBytes;
     private final AtomicLong garbageBytes = new AtomicLong();
 
-    DedupPass(ChunkNode chunks, HostDisks disks, DiskHolds.Task task, long bytesPerSecond) {
+    DedupPass(ChunkNode chunks, HostDisks disks, DiskHolds.Task task, long bytesPerSecond, BooleanSupplier enabled) {
+ this.enabled = enabled;
         this.chunks = chunks;
         this.disks = disks;
         this.task = task;
@@ -86,7 +89,10 @@ final class DedupPass implements ChunkSink {
 
     @Override
     public synchronized int put(ChunkId id, ByteBuffer raw) throws IOException {
-        task.check();
+        if (!enabled.getAsBoolean()) {
+ task.close();
+}
+task.check();
         if (device.getUsableSpace() < leastFreeBytes) {
             throw new DiskFullException(device.toPath());
         }

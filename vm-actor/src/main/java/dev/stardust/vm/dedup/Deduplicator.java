@@ -60,7 +60,7 @@ public final class Deduplicator implements AutoCloseable {
     private final Map<String, Observation> observed = new HashMap<>();
 
     private long scannedNs = System.nanoTime();
-    private volatile DiskHolds.Task current;
+    
 
     /** Tracks a disk by the modification time of its top layer, so that an idle disk is not opened again. */
     private static final class Observation {
@@ -144,7 +144,7 @@ public final class Deduplicator implements AutoCloseable {
     private boolean visit(Candidate disk) {
         Observation seen = observed.computeIfAbsent(disk.label(), label -> new Observation());
         try (DiskHolds.Task task = disks.holds().start(disk.directory(disks))) {
-            current = task;
+            
             try {
                 boolean more = deduplicate(disk, seen, task);
                 seen.failing = false;
@@ -154,7 +154,7 @@ public final class Deduplicator implements AutoCloseable {
                 report(disk, seen, Causes.of(e));
             }
         } catch (CancellationException e) {
-            LOG.debug("deduplication of {} yields to a command", disk.label());
+            LOG.debug("deduplication of {} was cancelled", disk.label());
         }
         return false;
     }
@@ -178,7 +178,7 @@ public final class Deduplicator implements AutoCloseable {
         }
         DiskOwner owner = vm.stopped() ? open(files, task) : new DiskOwner.Worker(vm.machine(), disk.serial(), afterMs);
         DedupPass pass =
-                new DedupPass(chunks, disks, task, Long.parseLong(ClusterSetting.DEDUP_RATE.in(catalog.now())) << 20);
+                new DedupPass(chunks, disks, task, Long.parseLong(ClusterSetting.DEDUP_RATE.in(catalog.now())) << 20, this::isOn);
         boolean discardsOnly = garbage.isExhausted() || pass.lacksSpace();
         try {
             boolean more = pass.run(files, owner, discardsOnly);
@@ -200,11 +200,8 @@ public final class Deduplicator implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.shutdown();
-        DiskHolds.Task task = current;
-        if (task != null) {
-            task.close();
-        }
-        Daemons.finish(thread, "deduplication");
+        
+        thread.shutdown(); // Cancels the running pass.
+Daemons.finish(thread, "deduplication");
     }
 }

@@ -62,7 +62,7 @@ record MetadataPart(Path folder, int vms) {
         }
         Path backup = folder.resolve("backup");
         node.cli("cluster backup " + backup);
-        bytes.put("cluster state", Files.size(backup));
+        bytes.put("cluster state, compressed", Files.size(backup));
         return bytes;
     }
 }
