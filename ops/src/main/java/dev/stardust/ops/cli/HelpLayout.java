@@ -44,7 +44,7 @@ final class HelpLayout {
             new Group(
                     "Hardware options",
                     "--memory --max-memory --persistent-memory --cpus --max-cpus --sockets --cpu --hypervisor --balloon --console --rng --vsock"),
-            new Group("Storage options", "--volume --disk --disk-size --cd --tmpfs --read-only --secret"),
+            new Group("Storage options", "--volume --disk --disk-size --cd --tmpfs --read-only --secret --dedup"),
             new Group("Network options", "--net --publish --hostname --add-host --dns"),
             new Group(
                     "Boot options", "--kernel --initrd --cmdline --module --boot --iso-boot --iso-entry --secure-boot"),
