@@ -3,6 +3,7 @@ package dev.stardust.chaos.linux;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.Markers;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.vm.layout.DataLayout;
 import java.nio.file.Files;
@@ -97,7 +98,8 @@ class EncryptionKeysTest {
         nodes.form(LIMIT_MS);
         importVolume(first);
         cli(first, "node label node-1 secret=" + markers.text("label", UUID.randomUUID().toString())).ok();
-        assertTrue(markers.findIn(second.data()).matches("(?s)disk in segments/.*label in raft/.*"));
+        String control = markers.findIn(second.data());
+assertTrue(control.contains("disk in segments/") && control.contains("label in raft/"), control);
         cli(first, "cluster export-key " + folder + "/recovery").ok();
 
         for (Member victim : nodes.members()) {

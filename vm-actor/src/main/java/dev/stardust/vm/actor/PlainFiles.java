@@ -41,7 +41,7 @@ public final class PlainFiles {
 
     /** Returns why the host cannot switch to encryption now. */
     public Optional<String> obstacle(List<RemoteMachine> machines) throws IOException {
-        if (!Files.isDirectory(DataLayout.ram(data))) {
+        if (!Files.isDirectory(DataLayout.ram(data)) || !Files.isSymbolicLink(DataLayout.ram(data))) {
             return Optional.of("encryption needs Linux and a writable /dev/shm");
         }
         List<String> older = machines.stream()

@@ -1,5 +1,8 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.vm.layout.DataLayout;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.hypervisor.machine.MachineLife;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
@@ -42,11 +45,16 @@ final class SlotObserver implements WorkerHandle.Observer {
                     new MachineInfo(
                             vm, info.epoch(), info.tag(), Phase.FAILED, "it is no longer in worker " + worker.id()));
         }
-        slot.retired = slot.found && !workers.build.equals(hello.build());
+        slot.retired = slot.found && (!workers.build.equals(hello.build()) || lostRamDirectory(worker.folder()));
         slot.ready.complete(null);
         if (slot.retired || (slot.found && slot.strict)) {
             workers.shutDownIfIdle(slot);
         }
+    }
+
+    /** Such a worker cannot reach the node's present directory in memory, which encryption needs. */
+    private static boolean lostRamDirectory(Path worker) {
+        return Files.isDirectory(DataLayout.ram(worker.getParent().getParent())) && Files.notExists(DataLayout.workerRam(worker));
     }
 
     @Override

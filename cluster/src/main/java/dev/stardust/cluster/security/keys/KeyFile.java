@@ -101,11 +101,10 @@ final class KeyFile {
         if (key.isEmpty() || isWrappedBy(next.get(0))) {
             return;
         }
-        try (FileChannel old = FileChannel.open(path, StandardOpenOption.WRITE)) {
-            boolean isOnlyName = isOnlyName();
+        try (FileChannel old = Files.isWritable(path) && isOnlyName() ? FileChannel.open(path, StandardOpenOption.WRITE) : null) {
 store(key.get(), false);
             // The freed block would otherwise keep the key in plain text, or under a retired master key.
-            if (isOnlyName) {
+            if (old != null) {
 old.write(ByteBuffer.allocate(MAX_BYTES));
             old.force(false);
 }

@@ -1,4 +1,4 @@
-package dev.stardust.chaos.linux;
+package dev.stardust.chaos;
 
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.store.NativeFile;
@@ -18,32 +18,32 @@ import java.util.TreeSet;
 import java.util.function.Consumer;
 
 /** Creates secrets, and searches files for them. */
-final class Markers {
+public final class Markers {
     private static final int NEEDLE_BYTES = 24;
     private static final int WINDOW_BYTES = 1 << 20;
 
     private final Path directory;
     private final Map<String, String> needles = new TreeMap<>();
 
-    Markers(Path directory) {
+    public Markers(Path directory) {
         this.directory = directory;
     }
 
     /** Returns a new file of random bytes, which compression leaves as they are. */
-    Path file(String name) throws IOException {
+    public Path file(String name) throws IOException {
         byte[] bytes = new byte[WINDOW_BYTES];
         new SecureRandom().nextBytes(bytes);
         needles.put(name, new String(bytes, bytes.length / 2 + 100, NEEDLE_BYTES, StandardCharsets.ISO_8859_1));
         return Files.write(directory.resolve(name), bytes);
     }
 
-    String text(String name, String text) {
+    public String text(String name, String text) {
         needles.put(name, text);
         return text;
     }
 
     /** Returns a line {@code MARKER in PATH} for each finding below a directory. Links are not followed. */
-    String findIn(Path root) throws IOException {
+    public String findIn(Path root) throws IOException {
         Set<String> found = new TreeSet<>();
         Files.walkFileTree(root, new SimpleFileVisitor<>() {
             @Override
