@@ -49,7 +49,7 @@ final class SameWritesPart {
 
     private static void write(GuestNode node, Path folder, String vm, String script) throws IOException {
         String file = "{name: VM, vms: [{name: VM, image: busybox, memory: 192MiB, command: [sleep, '1000'],"
-                + " disks: [{image: source, readOnly: true}]}]}";
+                + " disks: [{image: source, readonly: true}]}]}";
         node.cli("deploy " + Files.writeString(folder.resolve("vm.yaml"), file.replace("VM", vm)));
         node.shell(vm, script);
         node.cli("stop " + vm);
