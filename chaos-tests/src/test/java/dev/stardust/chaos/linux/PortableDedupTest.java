@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.ops.member.FileWork;
 import dev.stardust.ops.demo.GuestLog;
@@ -138,6 +139,11 @@ class PortableDedupTest {
         assertTrue(deltaBytes(pair.first(), "vms/mixed") > 8 * MIB);
         assertTrue(deltaBytes(pair.first(), "volumes/plain") > 8 * MIB);
         verify("open");
+ operator.with("deploy", "{name: opt, vms: [{name: open, " + vm + "}]}").ok();
+ verify("open");
+ pair.shell("open", "rm /a && sync && fstrim /");
+ DiskLayers disk = HostDisks.layers(hostOf("open").vmFolder("open"), 0);
+ await("a VM that has opted out releases discarded chunks", () -> FileWork.done(() -> ExtentMap.open(OverlayFiles.active(disk).orElseThrow().extents())).count() < 150);
         operator.out("deployment rm --force opt");
 
         operator.out("migrate mixed --to node-2");

@@ -404,6 +404,11 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         return writers.epoch();
     }
 
+    /** Returns the {@link #epoch} that the latest completed {@link Marking} started. Earlier garbage is freed. */
+    public long collectedEpoch() {
+        return writers.collectedEpoch();
+    }
+
     /** Starts a stepwise garbage collection. Fails while another collection is freeing space. */
     public Marking mark() throws IOException {
         return exclusively(() -> new Marking(this, index, ledger, writers));

@@ -12,7 +12,8 @@ public final class Marking {
     private final ChunkIndex index;
     private final SegmentLedger ledger;
     private final Writers writers;
-    private volatile long epoch;
+    private final long startEpoch;
+private volatile long epoch;
 
     Marking(ChunkStore store, ChunkIndex index, SegmentLedger ledger, Writers writers) {
         this.store = store;
@@ -21,6 +22,7 @@ public final class Marking {
         this.writers = writers;
         writers.nextEpoch(index::nextEpoch);
         epoch = writers.epoch();
+ startEpoch = epoch;
     }
 
     /** Makes {@link #isSettled} also wait for the writers that have started up to now. */
@@ -58,7 +60,9 @@ public final class Marking {
                                 + " progress");
             }
             store.pins().forEach(this::keep);
-            return new HolePuncher(store, index, ledger).punch();
+            SweepReport report = new HolePuncher(store, index, ledger).punch();
+ writers.collected(startEpoch);
+ return report;
         });
     }
 }

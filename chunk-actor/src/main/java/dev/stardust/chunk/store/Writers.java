@@ -12,6 +12,7 @@ final class Writers {
     private final TreeMap<Long, Integer> writing = new TreeMap<>();
 
     private long epoch;
+ private long collectedEpoch;
 
     /** Registers a writer and returns its epoch. */
     synchronized long begin() {
@@ -44,5 +45,13 @@ final class Writers {
 
     synchronized long epoch() {
         return epoch;
+    }
+
+    synchronized void collected(long startEpoch) {
+        collectedEpoch = startEpoch;
+    }
+
+    synchronized long collectedEpoch() {
+        return collectedEpoch;
     }
 }

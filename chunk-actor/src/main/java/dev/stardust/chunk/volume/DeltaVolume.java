@@ -215,12 +215,18 @@ public final class DeltaVolume implements Volume {
         checkOpen();
         long b = offset / BLOCK_BYTES;
         if (!map.present().contains(b)) {
-            return base.extent(offset, Math.min(length, map.present().next(b) * BLOCK_BYTES - offset));
+            return base.extent(offset, runBytes(offset, length));
         }
-        long n = Math.min(length, map.present().nextAbsent(b) * BLOCK_BYTES - offset);
+        
         long at = dataPosition + offset;
         long next = file.nextData(at);
-        return next > at ? -Math.min(n, next - at) : Math.min(n, file.nextHole(at) - at);
+        return next > at ? -runBytes(offset, Math.min(length, next - at)) : runBytes(offset, Math.min(length, file.nextHole(at) - at));
+    }
+
+    /** Returns how many of these bytes are all present or all absent, from the first on. */
+    private long runBytes(long offset, long length) {
+        long end = map.present().runEnd(offset / BLOCK_BYTES, DeltaFormat.blocks(offset + length));
+        return Math.min(length, end * BLOCK_BYTES - offset);
     }
 
     @Override
@@ -321,7 +327,7 @@ public final class DeltaVolume implements Volume {
 
     private boolean isHere(long offset, long length) {
         long first = offset / BLOCK_BYTES;
-        return map.present().contains(first) && map.present().nextAbsent(first) * BLOCK_BYTES >= offset + length;
+        return map.present().contains(first) && map.present().runEnd(first, DeltaFormat.blocks(offset + length)) * BLOCK_BYTES >= offset + length;
     }
 
     private void noteWritten(long offset, long length) throws IOException {

@@ -24,10 +24,12 @@ public final class OverlaySealer {
 
     private final MachineDisk disk;
     private final DataChunker chunker;
+ private final DirtyBlocks changed;
     private final NativeBuffer window = new NativeBuffer(WINDOW_BYTES);
 
-    private OverlaySealer(MachineDisk disk, DataChunker chunker) {
-        this.disk = disk;
+    private OverlaySealer(MachineDisk disk, DataChunker chunker, DirtyBlocks changed) {
+ this.changed = changed;
+ this.disk = disk;
         this.chunker = chunker;
     }
 
@@ -50,7 +52,7 @@ public final class OverlaySealer {
             Manifest previous = active.isEmpty()
                     ? Manifest.builder(disk.sizeBytes()).build()
                     : ManifestStore.read(ExtentMap.open(active.get().extents()).manifest(), chunks);
-            new OverlaySealer(disk, chunker).walk(previous, batch.within(disk.deltaBlocks()));
+            new OverlaySealer(disk, chunker, batch.within(disk.deltaBlocks())).walk(previous);
             Manifest next = chunker.finish(disk.sizeBytes());
             if (next.count() >= ManifestStore.MAX_EXTENTS / 2) { // A gap may follow each extent.
                 throw new IOException("the disk's writes are too fragmented");
@@ -59,7 +61,7 @@ public final class OverlaySealer {
         }
     }
 
-    private void walk(Manifest previous, DirtyBlocks changed) throws IOException {
+    private void walk(Manifest previous) throws IOException {
         DirtyBlocks wanted = disk.chunks().overlayBlocks();
         wanted.removeAll(changed);
         wanted.addAll(DiskDeduplication.withData(disk, changed));
@@ -77,10 +79,15 @@ public final class OverlaySealer {
     private void read(DirtyBlocks wanted, long from, long to) throws IOException {
         for (DeltaVolume.BlockRange range : wanted.ranges(from / BLOCK_BYTES, DeltaFormat.blocks(to))) {
             long end = Math.min(to, range.to() * BLOCK_BYTES);
-            for (long at = Math.max(from, range.from() * BLOCK_BYTES); at < end; at += WINDOW_BYTES) {
-                int length = (int) Math.min(WINDOW_BYTES, end - at);
-                disk.read(at, window.address(), length);
-                chunker.dense(at, window.address(), length);
+            for (long at = Math.max(from, range.from() * BLOCK_BYTES); at < end; ) {
+ long block = at / BLOCK_BYTES;
+ long limit = Math.min(end, at + WINDOW_BYTES);
+ int length = (int) (Math.min(limit, changed.runEnd(block, DeltaFormat.blocks(limit)) * BLOCK_BYTES) - at);
+ // Writes outside the batch must not reach the store: the VM may have opted out.
+ Volume source = changed.contains(block) ? disk : disk.chunks();
+ source.read(at, window.address(), length);
+ chunker.dense(at, window.address(), length);
+ at += length;
             }
         }
     }

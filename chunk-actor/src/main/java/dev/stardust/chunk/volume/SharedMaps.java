@@ -59,6 +59,11 @@ public final class SharedMaps {
             return;
         }
         publish(manifest, root);
+        linkPublished(link, root);
+    }
+
+    /** Like {@link #link} for a map that has just been published, without a look at its chunks. */
+    public void linkPublished(Path link, ChunkId root) throws IOException {
         // The link is relative, so that the data directory can be moved.
         AtomicFile.link(
                 link,

@@ -22,7 +22,7 @@ import java.util.UUID;
 public record Identity(String hostId, String cluster, String peerId, long generation) {
     private static final String KIND = "stardust-node";
     /** The format version of the whole data directory. An older program rejects a newer directory. */
-    static final int VERSION = 1;
+    static final int VERSION = 2;
 
     /** Creates an identity in a cluster that was never recovered. */
     public Identity(String hostId, String cluster, String peerId) {
@@ -35,6 +35,27 @@ public record Identity(String hostId, String cluster, String peerId, long genera
             return SealedJson.read(file, KIND, VERSION, Identity.class);
         }
         return create(data, name);
+    }
+
+    /**
+     * Like {@link #loadOrCreate}, for a node that is about to use the directory. Older programs reject it from then on,
+     * because they would ignore the overlays of disks and show stale data.
+     */
+    public static Identity loadAndUpgrade(Path data, String name) throws IOException {
+        Identity identity = loadOrCreate(data, name);
+        if (opensInPreviousVersion(data)) {
+            identity.save(data);
+        }
+        return identity;
+    }
+
+    private static boolean opensInPreviousVersion(Path data) {
+        try {
+            SealedJson.read(DataLayout.identity(data), KIND, VERSION - 1, Identity.class);
+            return true;
+        } catch (IOException e) {
+            return false;
+        }
     }
 
     /** Gives a data directory a new host id, outside any cluster. */

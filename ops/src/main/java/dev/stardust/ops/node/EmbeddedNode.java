@@ -39,7 +39,7 @@ public final class EmbeddedNode implements AutoCloseable {
         SelfTest.run();
         Settings settings = Settings.parse(flags, Map.of());
         DataLock lock = DataLock.take(settings.data());
-        Identity identity = Identity.loadOrCreate(settings.data(), settings.name());
+        Identity identity = Identity.loadAndUpgrade(settings.data(), settings.name());
         Files.createDirectories(DataLayout.run(settings.data()));
         InProcessWorkers workers = new InProcessWorkers(WorkerMain::ops);
         return new EmbeddedNode(lock, workers, new NodeService(settings, identity, "", workers));

@@ -64,7 +64,7 @@ public final class NodeMain {
         DataLock lock = DataLock.take(settings.data());
         Departures.requireNotLeft(settings.data());
         StartSpace.require(settings.data());
-        Identity identity = Identity.loadOrCreate(settings.data(), settings.name());
+        Identity identity = Identity.loadAndUpgrade(settings.data(), settings.name());
         Files.createDirectories(DataLayout.run(settings.data()));
         String token = TokenFile.loadOrCreate(settings.tokenFile());
         NodeService service = new NodeService(settings, identity, token, WorkerLauncher.processes());

@@ -13,11 +13,12 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * A disk or volume whose writes may be deduplicated.
+ * A writable disk or volume.
  *
  * @param index its position among the VM's disks, followed by its volumes
+ * @param enabled whether its writes may be deduplicated; otherwise passes only release its discarded chunks
  */
-record Candidate(ResolvedSpec vm, int index) {
+record Candidate(ResolvedSpec vm, int index, boolean enabled) {
     /** Every worker can read the chunk store, so volumes and strict VMs must opt in. */
     static List<Candidate> among(List<HostedVms.Vm> vms) {
         Set<String> withheld = new HashSet<>();
@@ -37,15 +38,13 @@ record Candidate(ResolvedSpec vm, int index) {
             ResolvedSpec spec = vm.spec();
             int index = 0;
             for (ResolvedSpec.Disk disk : spec.disks()) {
-                if (!disk.readOnly() && Objects.requireNonNullElse(spec.extras().dedup(), !spec.strict())) {
-                    found.add(new Candidate(spec, index));
+                if (!disk.readOnly() ) { found.add(new Candidate(spec, index, Objects.requireNonNullElse(spec.extras().dedup(), !spec.strict())));
                 }
                 index++;
             }
             for (VolumeMount mount : spec.extras().volumes()) {
                 boolean usedByOther = vm.stopped() && inUse.contains(mount.name());
-                if (!mount.readOnly() && !withheld.contains(mount.name()) && !usedByOther) {
-                    found.add(new Candidate(spec, index));
+                if (!mount.readOnly() && !usedByOther) { found.add(new Candidate(spec, index, !withheld.contains(mount.name())));
                 }
                 index++;
             }

@@ -1,5 +1,6 @@
 package dev.stardust.vm.dedup;
 
+import java.nio.file.Files;
 import java.util.function.BooleanSupplier;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
@@ -24,7 +25,11 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /** Moves one batch of a disk's writes into this host's chunk store. */
 final class DedupPass implements ChunkSink {
-    private final ChunkNode chunks;
+    /** Garbage collection and the other disks wait for a pass. */
+ private static final long MAX_SECONDS = 30;
+
+private final ChunkNode chunks;
+ private final long maxBytes;
     private final HostDisks disks;
     private final DiskHolds.Task task;
     private final Pace pace;
@@ -39,6 +44,7 @@ final class DedupPass implements ChunkSink {
         this.disks = disks;
         this.task = task;
         pace = new Pace(bytesPerSecond);
+ maxBytes = bytesPerSecond * MAX_SECONDS;
         device = chunks.store().folder().toFile();
         // On a full disk, a pass still needs a little space to release the chunks that a guest has discarded.
         long headroom = Headroom.of(device.getTotalSpace());
@@ -52,7 +58,7 @@ final class DedupPass implements ChunkSink {
 
     /** Returns whether a batch was found. */
     boolean run(DiskLayers files, DiskOwner owner, boolean discardsOnly) throws IOException {
-        DedupBatch batch = task.step(() -> owner.select(discardsOnly ? 0 : spareBytes()));
+        DedupBatch batch = task.step(() -> owner.select(discardsOnly ? 0 : Math.min(maxBytes, spareBytes())));
         if (batch.regions().isEmpty()) {
             return false;
         }
@@ -65,14 +71,19 @@ final class DedupPass implements ChunkSink {
             sync();
             ManifestStore.write(sealed.manifest(), cluster); // Every host reads it during garbage collection.
             cluster.sync();
-            boolean active = task.step(() -> {
-                disks.writeOverlay(batch.overlay(files), sealed.manifest(), root);
-                return owner.commit(batch);
-            });
-            if (active) {
-                previous.ifPresent(disks::releaseOverlay);
-                garbageBytes.set(sealed.supersededBytes());
-            }
+            disks.publishOverlay(sealed.manifest(), root);
+ OverlayFiles next = batch.overlay(files);
+ try {
+ task.step(() -> {
+ disks.linkOverlay(next, root);
+ return owner.commit(batch);
+ });
+ } finally {
+ if (Files.exists(next.marker())) { // Also if the worker's response is late.
+ previous.ifPresent(disks::releaseOverlay);
+ garbageBytes.set(sealed.supersededBytes());
+ }
+ }
         }
         return true;
     }

@@ -1,5 +1,6 @@
 package dev.stardust.vm.dedup;
 
+import dev.stardust.chunk.volume.OverlayFiles;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.MachineDisk;
@@ -66,12 +67,14 @@ public final class Deduplicator implements AutoCloseable {
     private static final class Observation {
         private FileTime modified;
         private long sinceNs;
-        private boolean done;
+        private boolean enabled;
+private boolean done;
         private boolean failing;
 
         /** Returns for how many milliseconds the disk has been unchanged, at least. */
-        long update(FileTime latest) {
-            if (!latest.equals(modified)) {
+        long update(FileTime latest, boolean nowEnabled) {
+ if (!latest.equals(modified) || enabled != nowEnabled) {
+ enabled = nowEnabled;
                 modified = latest;
                 sinceNs = System.nanoTime();
                 done = false;
@@ -87,7 +90,7 @@ public final class Deduplicator implements AutoCloseable {
         this.disks = disks;
         this.vms = vms;
         garbage = new GarbageBudget(
-                chunks.store()::epoch,
+                chunks.store()::epoch, chunks.store()::collectedEpoch,
                 this::requestCollection,
                 chunks.store().folder().toFile().getTotalSpace() / GARBAGE_DIVISOR);
         if (HostSystem.IS_LINUX) {
@@ -169,9 +172,12 @@ public final class Deduplicator implements AutoCloseable {
 
     private boolean deduplicate(Candidate disk, Observation seen, DiskHolds.Task task) throws IOException {
         DiskLayers files = task.step(() -> disks.layers(disk.vm(), disk.index(), 0));
-        Path top = files.delta(files.top());
+        if (!disk.enabled() && OverlayFiles.active(files).isEmpty()) {
+ return false;
+}
+Path top = files.delta(files.top());
         long afterMs = ClusterSetting.DEDUP_AFTER.ms(catalog.now());
-        boolean idle = seen.update(Files.getLastModifiedTime(top)) >= afterMs;
+        boolean idle = seen.update(Files.getLastModifiedTime(top), disk.enabled()) >= afterMs;
         HostedVms.Vm vm = seen.done ? null : vms.find(disk.vm().name()).orElse(null);
         if (vm == null || !vm.spec().equals(disk.vm()) || (vm.stopped() ? !idle : vm.machine() == null)) {
             return false;
@@ -179,10 +185,10 @@ public final class Deduplicator implements AutoCloseable {
         DiskOwner owner = vm.stopped() ? open(files, task) : new DiskOwner.Worker(vm.machine(), disk.serial(), afterMs);
         DedupPass pass =
                 new DedupPass(chunks, disks, task, Long.parseLong(ClusterSetting.DEDUP_RATE.in(catalog.now())) << 20, this::isOn);
-        boolean discardsOnly = garbage.isExhausted() || pass.lacksSpace();
+        boolean postponed = garbage.isExhausted() || pass.lacksSpace();
         try {
-            boolean more = pass.run(files, owner, discardsOnly);
-            seen.done = idle && !more && !discardsOnly;
+            boolean more = pass.run(files, owner, postponed || !disk.enabled());
+            seen.done = idle && !more && !postponed;
             if (vm.stopped()) {
                 seen.modified = task.step(() -> Files.getLastModifiedTime(top)); // Only the pass has changed it.
             }

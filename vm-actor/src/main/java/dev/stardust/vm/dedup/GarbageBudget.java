@@ -1,49 +1,44 @@
 package dev.stardust.vm.dedup;
 
+import java.util.TreeMap;
 import java.util.function.LongSupplier;
 
 /**
- * Bounds the chunks that deduplication supersedes between two garbage collections. A guest that keeps rewriting its
- * data would otherwise fill the host's disk while collection is off or a host is down.
+ * Bounds the chunks that deduplication has superseded and garbage collection has not freed. A guest that keeps
+ * rewriting its data would otherwise fill the host's disk while collection is off or fails.
  */
 final class GarbageBudget {
-    private final LongSupplier collection;
+    private final LongSupplier epoch;
+    private final LongSupplier collectedEpoch;
     private final Runnable requestCollection;
     private final long limitBytes;
-    private long counted;
-    private long bytes;
-    private boolean requested;
+    private final TreeMap<Long, Long> bytesByEpoch = new TreeMap<>();
+    private long requestedEpoch = -1;
 
-    /** @param collection a number that changes when a garbage collection starts */
-    GarbageBudget(LongSupplier collection, Runnable requestCollection, long limitBytes) {
-        this.collection = collection;
+    /** The epochs are those of the chunk store. */
+    GarbageBudget(LongSupplier epoch, LongSupplier collectedEpoch, Runnable requestCollection, long limitBytes) {
+        this.epoch = epoch;
+        this.collectedEpoch = collectedEpoch;
         this.requestCollection = requestCollection;
         this.limitBytes = limitBytes;
     }
 
     void add(long garbageBytes) {
-        bytes = uncollected() + garbageBytes;
+        if (garbageBytes > 0) {
+            bytesByEpoch.merge(epoch.getAsLong(), garbageBytes, Long::sum);
+        }
     }
 
     boolean isExhausted() {
-        return uncollected() >= limitBytes;
+        bytesByEpoch.headMap(collectedEpoch.getAsLong()).clear();
+        return bytesByEpoch.values().stream().mapToLong(Long::longValue).sum() >= limitBytes;
     }
 
-    /** Requests the next collection once, if there is garbage. A failed request is repeated by the next call. */
+    /** Requests one collection for each epoch with garbage. A failed request is repeated by the next call. */
     void report() {
-        if (uncollected() > 0 && !requested) {
+        if (!bytesByEpoch.isEmpty() && bytesByEpoch.lastKey() > requestedEpoch) {
             requestCollection.run();
-            requested = true;
+            requestedEpoch = bytesByEpoch.lastKey();
         }
-    }
-
-    private long uncollected() {
-        long latest = collection.getAsLong();
-        if (latest != counted) {
-            counted = latest;
-            bytes = 0;
-            requested = false;
-        }
-        return bytes;
     }
 }

@@ -96,8 +96,14 @@ public final class HostDisks {
     }
 
     /** Writes the extent map of a disk's next overlay. */
-    public void writeOverlay(OverlayFiles overlay, Manifest manifest, ChunkId root) throws IOException {
-        arrivals.link(overlay.extents(), manifest, root);
+    public void publishOverlay(Manifest manifest, ChunkId root) throws IOException {
+        arrivals.maps().publish(manifest, root);
+    }
+
+    /** Links a published overlay into its disk's directory. */
+    public void linkOverlay(OverlayFiles overlay, ChunkId root) throws IOException {
+        arrivals.maps().linkPublished(overlay.extents(), root);
+        arrivals.add(overlay.extents(), root);
     }
 
     /** Stops fetching the chunks of a replaced overlay. */

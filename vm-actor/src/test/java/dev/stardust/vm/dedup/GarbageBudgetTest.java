@@ -6,11 +6,12 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 class GarbageBudgetTest {
     private long collection;
-    private int requests;
+    private long collected;
+private int requests;
 
     @Test
-    void requestsOneCollectionAndIsExhaustedUntilItStarts() {
-        GarbageBudget budget = new GarbageBudget(() -> collection, () -> requests++, 100);
+    void requestsOneCollectionAndIsExhaustedUntilItCompletes() {
+        GarbageBudget budget = new GarbageBudget(() -> collection, () -> collected, () -> requests++, 100);
         budget.report();
         assertEquals(0, requests);
         for (int round = 1; round <= 2; round++) {
@@ -22,6 +23,8 @@ class GarbageBudgetTest {
             assertTrue(budget.isExhausted());
             assertEquals(round, requests);
             collection++;
+ assertTrue(budget.isExhausted());
+ collected = collection;
         }
     }
 }

@@ -1,0 +1,21 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.vm.layout.DataLayout;
+import java.io.IOException;
+import java.nio.file.Path;
+import dev.stardust.chunk.file.SealedJson;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.Test;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+class IdentityUpgradeTest {
+    @Test
+    void thePreviousVersionRejectsADirectoryThatANodeHasUsed(@TempDir Path data) throws IOException {
+        Identity old = new Identity("a-1", "", "");
+        Path file = DataLayout.identity(data);
+        SealedJson.write(file, "stardust-node", 1, old);
+        assertEquals(old, Identity.loadAndUpgrade(data, "a"));
+        assertThrows(IOException.class, () -> SealedJson.read(file, "stardust-node", 1, Identity.class));
+        assertEquals(old, Identity.loadOrCreate(data, "a"));
+    }
+}
