@@ -185,7 +185,7 @@ class BadInputTest {
     void nodeRefusesADataDirectoryOfANewerVersionWithoutChangingIt() throws IOException, InterruptedException {
         Path newer = Files.createDirectories(folder.resolve("newer"));
         String text =
-                Files.readString(node.data().resolve("id.json")).replaceFirst("stardust-node 1 ", "stardust-node 3 ");
+                Files.readString(node.data().resolve("id.json")).replaceFirst("stardust-node 2 ", "stardust-node 3 ");
         Files.writeString(newer.resolve("id.json"), text);
         start(newer, LocalCluster.freePortBase(1)).refused(REFUSED, "id.json", "version 3", "newer stardust");
         assertEquals(text, Files.readString(newer.resolve("id.json")));
