@@ -139,7 +139,11 @@ public final class DiskMender implements AutoCloseable {
                 maps.redirect(Set.of(id));
             }
             if (!isInMainDirectory(id)) {
-                moveToMainDirectory(nearby);
+                try {
+                    moveToMainDirectory(nearby);
+                } catch (IOException e) {
+                    LOG.warn("cannot move a chunk that a guest waits for to the data directory: {}", e.getMessage());
+                }
             }
             MendNote.of(store.locateToKeep(id)).write(store.folder(), id);
         } catch (IOException e) {

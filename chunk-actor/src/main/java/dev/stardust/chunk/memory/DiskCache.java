@@ -12,6 +12,9 @@ public interface DiskCache {
     /** Registers a VM that is about to read a disk. May block while data is loaded. */
     void use(String user, ChunkId root, Manifest manifest);
 
+    /** Registers a VM that is already running. Never waits for another host. */
+    default void resume(String user, ChunkId root) {}
+
     /** Removes a VM from all disks. */
     void release(String user);
 }

@@ -66,9 +66,8 @@ public final class CopyPass {
     public void run(Progress progress, Consumer<Collection<ChunkId>> given) throws IOException {
         ChunkStore store = node.store();
         Map<String, IOException> failed = new TreeMap<>();
-        long done = 0;
-        for (int segment : store.segmentNumbers()) {
-            List<ChunkId> ids = store.chunksIn(segment);
+        AtomicLong visited = new AtomicLong();
+        store.mover().forEachChunk(ids -> {
             Set<ChunkId> elsewhere = new HashSet<>();
             for (Map.Entry<String, List<ChunkId>> due : byHost(ids).entrySet()) {
                 try {
@@ -85,9 +84,9 @@ public final class CopyPass {
                 }
             }
             given.accept(elsewhere);
-            done += ids.size();
+            long done = visited.addAndGet(ids.size());
             progress.bytes(done, Math.max(done, store.stats().chunks()));
-        }
+        });
         if (!failed.isEmpty()) {
             throw failed.values().iterator().next();
         }

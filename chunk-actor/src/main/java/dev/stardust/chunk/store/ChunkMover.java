@@ -17,8 +17,12 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -42,6 +46,15 @@ public final class ChunkMover {
 
     /** Excludes other moves and garbage collection. It is fair, so that a long series of moves delays neither. */
     private final Lock moving = new ReentrantLock(true);
+
+    private final List<Consumer<Set<ChunkId>>> walks = new CopyOnWriteArrayList<>();
+    private final AtomicReference<IOException> readFailure = new AtomicReference<>();
+
+    /** Receives chunks in batches. */
+    @FunctionalInterface
+    public interface Visitor {
+        void visit(List<ChunkId> ids) throws IOException;
+    }
 
     /** Redirects the readers that use recorded locations, before the old records are freed. */
     @FunctionalInterface
@@ -69,7 +82,10 @@ public final class ChunkMover {
     }
 
     /** Sets the directory that receives new chunks. Call it before the first write. */
-    public void setHome(SegmentDirectory directory) {
+    public void setHome(SegmentDirectory directory) throws IOException {
+        if (directory != SegmentDirectory.MAIN && segments.active(SegmentDirectory.MAIN) == null) {
+            segments.roll(SegmentDirectory.MAIN); // Its header keeps the store's id if the other devices are lost.
+        }
         segments.setHome(directory);
     }
 
@@ -105,6 +121,36 @@ public final class ChunkMover {
         return place == 0 ? Optional.empty() : Optional.of(SegmentDirectory.of(ChunkIndex.segment(place)));
     }
 
+    /** Visits every chunk that stays in the store. A chunk that moves meanwhile may be visited twice. */
+    public void forEachChunk(Visitor visitor) throws IOException {
+        Set<ChunkId> moved = ConcurrentHashMap.newKeySet();
+        Consumer<Set<ChunkId>> walk = moved::addAll;
+        locked(() -> walks.add(walk));
+        try {
+            for (int segment : store.segmentNumbers()) {
+                visitor.visit(store.chunksIn(segment));
+            }
+        } finally {
+            walks.remove(walk);
+        }
+        if (!moved.isEmpty()) {
+            visitor.visit(List.copyOf(moved));
+        }
+    }
+
+    /** Returns whether a chunk is still at a recorded location, without disk access. If so, it counts as referenced. */
+    public boolean keepIfAt(ChunkId id, int segment, int offset) {
+        return index.touch(fingerprint(id), ChunkIndex.place(segment, offset));
+    }
+
+    /** Throws the last error of a record that was skipped because its device could not read it, once. */
+    public void checkReads() throws IOException {
+        IOException failure = readFailure.getAndSet(null);
+        if (failure != null) {
+            throw failure;
+        }
+    }
+
     /** Returns the fingerprints of a segment's chunks. */
     public long[] fingerprints(int segment) throws IOException {
         SegmentIndex records = store.records(segment);
@@ -120,7 +166,11 @@ public final class ChunkMover {
             List<ChunkId> ids = new ArrayList<>();
             for (int i = 0; i < records.count(); i++) {
                 if (fingerprint.test(records.fingerprint(i))) {
-                    ledger.idAt(segment, records.offset(i)).ifPresent(ids::add);
+                    try {
+                        ledger.idAt(segment, records.offset(i)).ifPresent(ids::add);
+                    } catch (IOException e) {
+                        readFailure.set(e);
+                    }
                 }
             }
             return ids;
@@ -188,14 +238,20 @@ public final class ChunkMover {
     private OptionalLong copy(ChunkId id, SegmentDirectory target) throws IOException {
         for (long place : places(id)) {
             int segment = ChunkIndex.segment(place);
+            StoredChunk chunk;
             try {
-                StoredChunk chunk = RecordReader.local()
+                chunk = RecordReader.local()
                         .chunk(segments.file(segment).file(), ChunkIndex.offset(place), id, segments.keys(), segment);
                 ChunkCodec.verify(chunk);
-                return OptionalLong.of(ledger.appendCopy(target, chunk));
+
             } catch (CorruptChunkException e) {
                 lookup.quarantine(segment, ChunkIndex.offset(place), fingerprint(id));
+                continue;
+            } catch (IOException e) {
+                readFailure.set(e); // The error may be temporary, so the record stays.
+                continue;
             }
+            return OptionalLong.of(ledger.appendCopy(target, chunk));
         }
         return OptionalLong.empty();
     }
@@ -236,6 +292,7 @@ public final class ChunkMover {
         } finally {
             noReaders.unlock();
         }
+        walks.forEach(walk -> walk.accept(copies.keySet()));
         readers.redirect(ids);
         return free(old.keySet());
     }

@@ -39,7 +39,7 @@ final class HolePuncher {
     }
 
     /**
-     * Rolls over the active segment if it contains garbage, and returns whether it did. On a full disk, truncates its
+     * Rolls over the active segment if it contains garbage, and returns whether to punch it. On a full disk, truncates its
      * trailing garbage instead.
      */
     private boolean rollIfGarbage(int number) throws IOException {
@@ -53,6 +53,9 @@ final class HolePuncher {
             ledger.roll(SegmentDirectory.of(number));
             return true;
         } catch (DiskFullException e) {
+            if (SegmentDirectory.of(number) != ledger.segments().home()) {
+                return true;
+            }
             freedBytes += store.truncateGarbageTail();
             return false;
         }

@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.IntPredicate;
 
 /**
  * The persistent list of damaged chunk records, kept in a file next to the segments. Without it, the segment indexes
@@ -49,9 +50,9 @@ final class Quarantine {
         }
     }
 
-    /** Drops the entries of a deleted segment. */
-    synchronized void forget(int segment) throws IOException {
-        if (places.removeIf(place -> place.segment() == segment)) {
+    /** Drops the entries of deleted segments, whose numbers a replaced directory uses again. */
+    synchronized void retain(IntPredicate exists) throws IOException {
+        if (places.removeIf(place -> !exists.test(place.segment()))) {
             write();
         }
     }

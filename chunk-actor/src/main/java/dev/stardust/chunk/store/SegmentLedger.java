@@ -30,6 +30,7 @@ final class SegmentLedger {
         this.index = index;
         this.quarantine = quarantine;
         segments = SegmentLog.open(folder, segmentBytes, opener, new Loader());
+        quarantine.retain(number -> segments.file(number) != null);
     }
 
     /** Fills the index. */
@@ -172,7 +173,7 @@ final class SegmentLedger {
     /** Deletes a segment. The caller must exclude readers. */
     synchronized void remove(int number, SegmentIndex records) throws IOException {
         segments.remove(number);
-        quarantine.forget(number);
+        quarantine.retain(other -> other != number);
         rawBytes -= records.rawBytes();
         storedBytes.remove(number);
     }

@@ -66,6 +66,13 @@ public final class SegmentReader implements AutoCloseable {
         ChunkCodec.decode(chunk, address);
     }
 
+    /** Whether a tier's directory is closed to this process. Internal: not part of the supported API. */
+    public boolean isOutOfReach(int segment) {
+        SegmentDirectory directory = SegmentDirectory.of(segment);
+        return directory != SegmentDirectory.MAIN
+                && directory.path(folder).toFile().list() == null;
+    }
+
     /** Returns the owner's latest repair note for a damaged chunk. */
     public Optional<MendNote> mended(ChunkId id) {
         return MendNote.read(folder, id);

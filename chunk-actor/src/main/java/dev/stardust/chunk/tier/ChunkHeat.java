@@ -1,6 +1,5 @@
 package dev.stardust.chunk.tier;
 
-import java.util.zip.CRC32C;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
@@ -11,6 +10,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.Map;
+import java.util.zip.CRC32C;
 import java.util.zip.CheckedInputStream;
 import java.util.zip.CheckedOutputStream;
 import org.agrona.collections.Long2LongHashMap;
@@ -40,15 +40,15 @@ final class ChunkHeat {
     /** Records a read, and returns whether the chunk is hot. */
     synchronized boolean read(long fingerprint, long nowS) {
         long before = uses.put(fingerprint, (nowS << TIME_SHIFT) | READ | SEEN);
-        return isRecentRead(before, nowS) && nowS != before >> TIME_SHIFT;
+        return isReadSince(before, nowS - HOT_WITHIN_S) && nowS != before >> TIME_SHIFT;
     }
 
-    synchronized boolean wasReadRecently(long fingerprint, long nowS) {
-        return isRecentRead(uses.get(fingerprint), nowS);
+    synchronized boolean wasReadSince(long fingerprint, long sinceS) {
+        return isReadSince(uses.get(fingerprint), sinceS);
     }
 
-    private static boolean isRecentRead(long use, long nowS) {
-        return use != UNKNOWN && (use & READ) != 0 && nowS - (use >> TIME_SHIFT) <= HOT_WITHIN_S;
+    private static boolean isReadSince(long use, long sinceS) {
+        return use != UNKNOWN && (use & READ) != 0 && (use >> TIME_SHIFT) >= sinceS;
     }
 
     /** Returns when a chunk was last used. A time in the future, as after a clock change, is reset. */

@@ -55,12 +55,22 @@ public final class TierBalancer {
     private final ChunkHeat heat = new ChunkHeat();
     private final Set<ChunkId> hot = ConcurrentHashMap.newKeySet();
     private final Map<TierLevel, String> problems = new ConcurrentHashMap<>();
+
+    /** The problems of the current pass. */
+    private final Map<TierLevel, String> found = new EnumMap<>(TierLevel.class);
+
     private volatile boolean stopped;
     private long lastScanS;
 
-    /** Supplies the test for the fingerprints of chunks that must not move down. */
+    /** Supplies tests for the fingerprints of chunks that must stay. */
     @FunctionalInterface
     public interface Pins {
+        /** The chunks whose readers cannot follow them to another directory. */
+        default LongPredicate unmovable() throws IOException {
+            return current();
+        }
+
+        /** The chunks that must not move down. */
         LongPredicate current() throws IOException;
     }
 
@@ -136,35 +146,36 @@ public final class TierBalancer {
 
     /** Performs all moves that are due. Failures are reported by {@link #problem}, and retried by a later pass. */
     public void pass(Pins pins) {
-        Map<TierLevel, String> found = new EnumMap<>(TierLevel.class);
-        attempt(TierLevel.L2, found, this::encrypt);
-        boolean scan =
-                Math.abs(clockS.getAsLong() - lastScanS) >= Math.min(MAX_SCAN_INTERVAL_S, limits.coldAfterS() / 4);
+        found.clear();
+        attempt(TierLevel.L2, this::encrypt);
+        boolean scan = !problems.isEmpty()
+                || Math.abs(clockS.getAsLong() - lastScanS) >= Math.min(MAX_SCAN_INTERVAL_S, limits.coldAfterS() / 4);
         if (scan) {
             lastScanS = clockS.getAsLong();
-            attempt(TierLevel.L2, found, this::updateHeat);
+            attempt(TierLevel.L2, this::updateHeat);
         }
         if (limits.hasL3()) {
-            attempt(TierLevel.L3, found, () -> relieve(SegmentDirectory.L3, scan, pins));
+            attempt(TierLevel.L3, () -> relieve(SegmentDirectory.L3, scan, pins));
         }
         if (hasLowerTier() || limits.l2Bytes() > 0) {
-            attempt(TierLevel.L2, found, () -> relieve(mover.home(), scan, pins));
+            attempt(TierLevel.L2, () -> relieve(mover.home(), scan, pins));
         }
         List<ChunkId> rising = List.copyOf(hot);
         rising.forEach(hot::remove);
-        attempt(TierLevel.L2, found, () -> promote(rising));
+        attempt(TierLevel.L2, () -> promote(rising));
         for (SegmentDirectory directory : SegmentDirectory.values()) {
-            if (directory != mover.home() && !(directory == SegmentDirectory.L3 && limits.hasL3())) {
-                attempt(directory.level(), found, () -> drain(directory));
+            if (scan && directory != mover.home() && !(directory == SegmentDirectory.L3 && limits.hasL3())) {
+                attempt(directory.level(), () -> drain(directory, pins));
             }
         }
         problems.keySet().retainAll(found.keySet());
         problems.putAll(found);
     }
 
-    private static void attempt(TierLevel tier, Map<TierLevel, String> found, Step step) {
+    private void attempt(TierLevel tier, Step step) {
         try {
             step.run();
+            mover.checkReads();
         } catch (IOException e) {
             found.putIfAbsent(tier, Causes.text(e));
         }
@@ -206,13 +217,17 @@ public final class TierBalancer {
         return heat.lastUseS(fingerprint, clockS.getAsLong());
     }
 
-    private void drain(SegmentDirectory directory) throws IOException {
+    private void drain(SegmentDirectory directory, Pins pins) throws IOException {
+        LongPredicate unmovable = mover.storedBytes(directory) > 0 ? pins.unmovable() : none -> false;
         for (int segment : mover.segments(directory)) {
             // A chunk that was just read in the main directory may be there for a worker that can read no other.
             List<ChunkId> ids = mover.select(
                     segment,
                     fingerprint -> directory != SegmentDirectory.MAIN
-                            || !heat.wasReadRecently(fingerprint, clockS.getAsLong()));
+                            || !(unmovable.test(fingerprint)
+                                    || heat.wasReadSince(
+                                            fingerprint,
+                                            clockS.getAsLong() - Math.min(MAX_SCAN_INTERVAL_S, limits.coldAfterS()))));
             if (moveWhatFits(ids, mover.home()) < ids.size()) {
                 throw new IOException("L2 has no space for the chunks in "
                         + directory.path(store.folder()).toRealPath() + ": enlarge L2, or add a lower tier");
@@ -278,9 +293,7 @@ public final class TierBalancer {
             for (int done = 0; done < ids.size() && excess.getAsLong() > 0; ) {
                 List<ChunkId> batch = batch(ids, done, chunksFor(excess.getAsLong()));
                 done += batch.size();
-                int moved = directory != SegmentDirectory.L3 && limits.hasL3()
-                        ? moveWhatFits(batch, SegmentDirectory.L3)
-                        : 0;
+                int moved = directory != SegmentDirectory.L3 && limits.hasL3() ? moveToL3(batch) : 0;
                 if (moved < batch.size()) {
                     if (remote.get().isEmpty()) {
                         return;
@@ -288,6 +301,19 @@ public final class TierBalancer {
                     evict(batch.subList(moved, batch.size()), remote.get().orElseThrow());
                 }
             }
+        }
+    }
+
+    /** With a remote tier, a failed L3 is reported and bypassed. */
+    private int moveToL3(List<ChunkId> ids) throws IOException {
+        try {
+            return moveWhatFits(ids, SegmentDirectory.L3);
+        } catch (IOException e) {
+            if (remote.get().isEmpty()) {
+                throw e;
+            }
+            found.put(TierLevel.L3, Causes.text(e));
+            return 0;
         }
     }
 

@@ -59,7 +59,10 @@ final class RepairingLoader implements ChunkCache.Loader {
                 asked.remove(i);
                 return;
             }
-            throw requestRepair(i, note) ? new ChunksAwaitedException(extents.offset(i)) : damage;
+            // A chunk that is only out of reach is intact, so the read waits for as long as its move takes.
+            throw requestRepair(i, note) || segments.isOutOfReach(extents.segment(i))
+                    ? new ChunksAwaitedException(extents.offset(i))
+                    : damage;
         }
     }
 

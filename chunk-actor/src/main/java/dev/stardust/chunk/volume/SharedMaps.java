@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -32,9 +33,13 @@ import org.slf4j.LoggerFactory;
  */
 public final class SharedMaps {
     private static final Logger LOG = LoggerFactory.getLogger(SharedMaps.class);
+    private static final String NAME = "[0-9a-f]{64}";
 
     private final ChunkStore store;
     private final Map<ChunkId, ExtentMap> open = new ConcurrentHashMap<>();
+
+    /** For each map, its extent numbers below 32 bits of their chunk ids, sorted. Built when a chunk first moves. */
+    private final Map<ChunkId, long[]> byChunk = new ConcurrentHashMap<>();
 
     /** The maps that the last {@link #retain} found unused. */
     private final Set<ChunkId> unused = new HashSet<>();
@@ -46,6 +51,16 @@ public final class SharedMaps {
     /** Returns the file of a manifest's map, which need not exist. */
     public static Path file(Path store, ChunkId root) {
         return directory(store).resolve(root.hex());
+    }
+
+    /** Returns the manifest of a disk's extent map. For a link, this works even if the shared map is damaged. */
+    public static ChunkId rootOf(Path extents) throws IOException {
+        String name = Files.isSymbolicLink(extents)
+                ? Files.readSymbolicLink(extents).getFileName().toString()
+                : "";
+        return name.matches(NAME)
+                ? ChunkId.ofHex(name)
+                : ExtentMap.open(extents).manifest();
     }
 
     private static Path directory(Path store) {
@@ -118,6 +133,9 @@ public final class SharedMaps {
         try (ArrivingMap writer = ArrivingMap.open(file, root)
                 .orElseThrow(() -> new IOException("the extent map " + file + " is damaged: restart its VMs"))) {
             for (int i : extents) {
+                if (map.isHere(i) && store.mover().keepIfAt(map.id(i), map.segment(i), map.recordOffset(i))) {
+                    continue;
+                }
                 ChunkLocation at = store.locateToKeep(map.id(i)).orElse(null);
                 if (at == null) {
                     if (map.isHere(i)) {
@@ -136,9 +154,34 @@ public final class SharedMaps {
             refresh(
                     root,
                     find(root).stream()
-                            .flatMapToInt(map -> IntStream.range(0, map.count()).filter(i -> moved.contains(map.id(i))))
+                            .flatMapToInt(map -> extentsOf(map, moved))
                             .toArray());
         }
+    }
+
+    /** Returns the extents that have one of the chunks, and rarely others. */
+    private IntStream extentsOf(ExtentMap map, Set<ChunkId> ids) {
+        if (map.count() <= ids.size()) {
+            return IntStream.range(0, map.count()).filter(i -> ids.contains(map.id(i)));
+        }
+        long[] sorted = byChunk.computeIfAbsent(map.manifest(), root -> IntStream.range(0, map.count())
+                .mapToLong(i -> prefix(map.id(i)) | i)
+                .sorted()
+                .toArray());
+        IntStream.Builder extents = IntStream.builder();
+        for (ChunkId id : ids) {
+            int found = Arrays.binarySearch(sorted, prefix(id));
+            for (int i = found < 0 ? ~found : found;
+                    i < sorted.length && (sorted[i] >> Integer.SIZE) == (prefix(id) >> Integer.SIZE);
+                    i++) {
+                extents.add((int) sorted[i]);
+            }
+        }
+        return extents.build();
+    }
+
+    private static long prefix(ChunkId id) {
+        return id.w1() << Integer.SIZE;
     }
 
     /** Deletes the maps that two successive calls did not list. One listing can miss a disk that is being renamed. */
@@ -147,6 +190,7 @@ public final class SharedMaps {
         for (ChunkId root : roots()) {
             if (!used.contains(root) && !unused.add(root)) {
                 Files.delete(file(store.folder(), root));
+                byChunk.remove(root);
                 open.remove(root);
                 unused.remove(root);
             }
@@ -156,7 +200,7 @@ public final class SharedMaps {
     private synchronized List<ChunkId> roots() throws IOException {
         try (Stream<Path> files = Files.list(directory(store.folder()))) {
             return files.map(file -> file.getFileName().toString())
-                    .filter(name -> name.matches("[0-9a-f]{64}"))
+                    .filter(name -> name.matches(NAME))
                     .map(ChunkId::ofHex)
                     .toList();
         } catch (NoSuchFileException e) {

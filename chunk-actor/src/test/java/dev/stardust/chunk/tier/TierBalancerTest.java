@@ -16,13 +16,16 @@ import dev.stardust.chunk.store.SegmentDirectory;
 import dev.stardust.chunk.store.SegmentReader;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.ManifestVolume;
+import dev.stardust.chunk.volume.SharedMaps;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.FutureTask;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -100,7 +103,7 @@ class TierBalancerTest {
         host.disks.corruptWrites(true);
         host.passAfter(COLD_AFTER_S);
         assertEquals(Set.of(L2), host.tiersOf(ids));
-        assertTrue(host.balancer.problem(L2).contains("check that device"));
+        assertTrue(host.balancer.problem(L3).contains("check that device"));
         assertEquals(0, host.store.mover().storedBytes(SegmentDirectory.L3));
     }
 
@@ -219,5 +222,38 @@ class TierBalancerTest {
     private static void assertRefused(String reason, Executable action) {
         String message = assertThrows(IOException.class, action).getMessage();
         assertTrue(message.contains(reason), message);
+    }
+
+    @Test
+    void aWalkVisitsChunksThatMoveBehindIt() throws IOException {
+        List<ChunkId> cold = coldChunks();
+        Set<ChunkId> visited = new HashSet<>();
+        host.store.mover().forEachChunk(ids -> {
+            visited.addAll(ids);
+            host.balancer.promote(cold);
+        });
+        assertEquals(Set.copyOf(cold), visited);
+    }
+
+    @Test
+    void theStoreKeepsItsIdWhenItsL2DeviceIsLost() throws IOException {
+        host.close();
+        SegmentDirectory.L2.configure(host.segments, host.directory);
+        host.start(100, 0);
+        host.store.mover().setHome(SegmentDirectory.L2);
+        host.write(1);
+        UUID id = host.store.uuid();
+        host.close();
+        Files.delete(host.segments.resolve("l2"));
+        host.start(100, 0);
+        assertEquals(id, host.store.uuid());
+    }
+
+    @Test
+    void aDamagedMapStillNamesItsManifestAndIsReplaced() throws IOException {
+        List<ChunkId> ids = host.write(2);
+        Path link = Files.write(host.link("a", ids), new byte[200]);
+        assertEquals(ids.get(0), SharedMaps.rootOf(link));
+        assertEquals(2, ExtentMap.open(host.link("a", ids)).count());
     }
 }

@@ -2,7 +2,7 @@ package dev.stardust.ops.member;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
-import dev.stardust.chunk.volume.ExtentMap;
+import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.vm.actor.LocalRoots;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -10,6 +10,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -24,18 +25,20 @@ record DiskInUse(Path file, ChunkId root, boolean movable) {
 
     static List<DiskInUse> all(Path data) throws IOException {
         List<DiskInUse> disks = new ArrayList<>();
-        for (Path file : LocalRoots.maps(data)) {
+        // A growing disk already reads its next map.
+        List<Path> files = LocalRoots.maps(data).stream()
+                .flatMap(map -> Stream.concat(
+                        Stream.of(map), Stream.of(Path.of(map + ".next")).filter(Files::exists)))
+                .toList();
+        for (Path file : files) {
             try {
                 boolean linked = Files.isSymbolicLink(file);
-                ChunkId root = linked
-                        ? ChunkId.ofHex(
-                                Files.readSymbolicLink(file).getFileName().toString())
-                        : ExtentMap.open(file).manifest();
+                ChunkId root = SharedMaps.rootOf(file);
                 if (!root.isZero()) {
                     // The CD drive cannot wait for a chunk.
                     disks.add(new DiskInUse(file, root, linked && !file.endsWith("cd.extents")));
                 }
-            } catch (NoSuchFileException | CorruptChunkException | IllegalArgumentException e) {
+            } catch (NoSuchFileException | CorruptChunkException e) {
                 LOG.debug("skipping the extent map {}, which is gone or damaged: {}", file, e.toString());
             }
         }

@@ -101,7 +101,7 @@ public final class HostTiers implements AutoCloseable {
     private void tick() {
         long startNs = System.nanoTime();
         if (startNs - passAtNs >= 0) {
-            balancer.pass(pinned::update);
+            balancer.pass(pinned);
             // A pass that cannot succeed must not keep the disks busy.
             boolean stuck = Stream.of(TierLevel.values())
                     .anyMatch(tier -> !balancer.problem(tier).isEmpty());
@@ -126,7 +126,7 @@ public final class HostTiers implements AutoCloseable {
         List<TierPin> now = TierPin.all(member.catalog().now());
         if (!now.equals(pins) || (due && (balancer.hasLowerTier() || !now.isEmpty()))) {
             pins = now;
-            pinned.update();
+            pinned.current();
         }
     }
 

@@ -26,7 +26,7 @@ import org.agrona.collections.LongHashSet;
  * Finds the chunks that must stay in a host's L2: those of pinned objects, and the manifests and boot sets of its disks.
  * Used by one thread, except for {@link #problem}.
  */
-final class PinnedChunks {
+final class PinnedChunks implements TierBalancer.Pins {
 
     private final Member member;
     private final ChunkTier chunks;
@@ -57,7 +57,8 @@ final class PinnedChunks {
     }
 
     /** Moves newly pinned chunks to L2, and returns the test for the fingerprints of all pinned chunks. */
-    LongPredicate update() throws IOException {
+    @Override
+    public LongPredicate current() throws IOException {
         Set<Source> sources = sources();
         boolean changed = known.keySet().retainAll(sources);
         settled.retainAll(sources);
@@ -82,6 +83,18 @@ final class PinnedChunks {
             known.values().stream().flatMapToLong(LongStream::of).forEach(pinned::add);
         }
         return pinned::contains;
+    }
+
+    @Override
+    public LongPredicate unmovable() throws IOException {
+        current();
+        LongHashSet held = new LongHashSet();
+        known.forEach((source, fingerprints) -> {
+            if (source instanceof Disk disk && !disk.movable()) {
+                LongStream.of(fingerprints).forEach(held::add);
+            }
+        });
+        return held::contains;
     }
 
     private void raise(Source source, List<ChunkId> ids) throws IOException {

@@ -1,6 +1,6 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.chunk.volume.ExtentMap;
+import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.vm.catalog.Roots;
 import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
@@ -50,8 +50,7 @@ public final class LocalRoots {
 
     private static void add(Roots roots, Path map, Path data) throws IOException {
         try {
-            roots.manifest(
-                    ExtentMap.open(map).manifest().hex(), data.relativize(map).toString());
+            roots.manifest(SharedMaps.rootOf(map).hex(), data.relativize(map).toString());
         } catch (NoSuchFileException e) {
             // The file was deleted after it was listed.
         }

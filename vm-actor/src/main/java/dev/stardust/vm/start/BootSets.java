@@ -2,8 +2,10 @@ package dev.stardust.vm.start;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.memory.DiskCache;
 import dev.stardust.chunk.memory.MemoryTier;
+import dev.stardust.chunk.store.ChunkMissingException;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.cluster.protocol.Causes;
@@ -63,6 +65,26 @@ public final class BootSets implements DiskCache {
         } catch (IOException | CompletionException e) {
             LOG.info("starting VM {} without its boot set in memory: {}", user, Causes.text(e));
         }
+    }
+
+    @Override
+    public void resume(String user, ChunkId root) {
+        Optional<ChunkId> list = lists.listOf(root);
+        try {
+            if (list.isPresent() && chunks.has(list.get())) {
+                // Pinned chunks are loaded at their next read.
+                pin(user, root, lists.bootSet(ManifestStore.read(root, this::readLocal), list.get()));
+            }
+        } catch (IOException e) {
+            LOG.info("cannot pin the boot set of VM {}: {}", user, e.getMessage());
+        }
+    }
+
+    private byte[] readLocal(ChunkId id) throws IOException {
+        if (!chunks.has(id)) {
+            throw new ChunkMissingException(id);
+        }
+        return chunks.fetch(id);
     }
 
     /** Returns whether a chunk had to be fetched. */

@@ -13,6 +13,7 @@ import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.DiskRebase;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.OverlayFiles;
+import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.layout.DataLayout;
@@ -192,7 +193,7 @@ public final class HostDisks {
     static String manifestInUse(ResolvedSpec spec, Path folder, int disk) throws IOException {
         DiskLayers layers = layers(folder, disk);
         return !spec.disks().get(disk).readOnly() && Files.exists(layers.delta()) && Files.exists(layers.extents())
-                ? ExtentMap.open(layers.extents()).manifest().hex()
+                ? SharedMaps.rootOf(layers.extents()).hex()
                 : spec.disks().get(disk).manifest();
     }
 
@@ -209,8 +210,7 @@ public final class HostDisks {
                     && records.find(spec.name())
                             .filter(saved -> saved.disks().size() <= disk)
                             .isPresent()
-                    && !ExtentMap.open(extents)
-                            .manifest()
+                    && !SharedMaps.rootOf(extents)
                             .hex()
                             .equals(spec.disks().get(disk).manifest())) {
                 delete(folder, disk);
@@ -247,17 +247,20 @@ public final class HostDisks {
         DiskLayers layers = visibleLayers(folder, serial, disk);
         ChunkId root = root(layers, layers.ground(), began);
         shared.use(vm, root, writeExtentMap(layers.extents(layers.ground()), root));
+        if (!root.equals(began) && prefetchLists.listOf(root).isEmpty()) {
+            shared.use(vm, began, ManifestStore.read(began, chunks)); // A snapshot has rebased the disk.
+        }
         prefetchLists.starts(root);
         Optional<Path> overlay = OverlayFiles.active(layers).map(OverlayFiles::extents);
         if (overlay.isPresent()) {
-            writeExtentMap(overlay.get(), ExtentMap.open(overlay.get()).manifest());
+            writeExtentMap(overlay.get(), SharedMaps.rootOf(overlay.get()));
         }
         return DiskFiles.of(layers, serial, disk.readOnly(), disk.limit());
     }
 
     /** Returns the manifest below a layer of a disk whose original manifest is {@code began}. */
     private static ChunkId root(DiskLayers layers, int layer, ChunkId began) throws IOException {
-        return layer == 0 ? began : ExtentMap.open(layers.extents(layer)).manifest();
+        return layer == 0 ? began : SharedMaps.rootOf(layers.extents(layer));
     }
 
     /** Writes an extent map for a manifest, and starts to fetch its missing chunks. */
@@ -291,6 +294,7 @@ public final class HostDisks {
             DiskLayers layers = layers(folder, i);
             ChunkId began = ChunkId.ofHex(spec.disks().get(i).manifest());
             volumes.resumeOverlays(layers);
+            shared.resume(spec.name(), began);
             // Covers all layers, because the worker may not know of the latest rebase.
             for (int layer = 0; layer <= layers.ground(); layer++) {
                 if (Files.exists(layers.extents(layer))) {

@@ -16,6 +16,7 @@ import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.ManifestVolume;
 import dev.stardust.chunk.volume.OverlayFiles;
+import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.worker.DiskFiles;
@@ -87,12 +88,14 @@ public final class HostVolumes {
     public DiskFiles disk(VolumeMount volume) throws IOException {
         DiskLayers layers = free(volume);
         Path extents = layers.extents(layers.ground());
-        ExtentMap map = ExtentMap.open(extents);
-        if (!volume.readOnly() && !map.isLinked() && !map.manifest().isZero()) {
-            // A private map keeps its chunks from moving between tiers.
-            arrivals.link(extents, ManifestStore.read(map.manifest(), chunks), map.manifest());
+        ChunkId root = SharedMaps.rootOf(extents);
+        if (Files.isSymbolicLink(extents)
+                ? arrivals.maps().find(root).isEmpty()
+                : !volume.readOnly() && !root.isZero()) {
+            // Replaces a damaged map, or a private one, which keeps its chunks from moving between tiers.
+            arrivals.link(extents, ManifestStore.read(root, chunks), root);
         }
-        long sizeMib = map.sizeBytes() / BYTES_PER_MIB;
+        long sizeMib = ExtentMap.open(extents).sizeBytes() / BYTES_PER_MIB;
         if (volume.sizeMib() > sizeMib) {
             throw new IOException("volume " + volume.name() + " has " + sizeMib + " MiB, but the VM requests "
                     + volume.sizeMib() + " MiB. Enlarge it with 'stardust volume resize'");
@@ -277,7 +280,7 @@ public final class HostVolumes {
         resumeOverlays(layers);
         for (int n = 0; n <= layers.ground(); n++) {
             if (Files.exists(layers.extents(n))) {
-                ChunkId root = ExtentMap.open(layers.extents(n)).manifest();
+                ChunkId root = SharedMaps.rootOf(layers.extents(n));
                 if (!root.isZero()) {
                     arrivals.add(layers.extents(n), root);
                 }
@@ -289,8 +292,7 @@ public final class HostVolumes {
     public void resumeOverlays(DiskLayers disk) throws IOException {
         for (OverlayFiles overlay : OverlayFiles.all(disk)) {
             try {
-                arrivals.add(
-                        overlay.extents(), ExtentMap.open(overlay.extents()).manifest());
+                arrivals.add(overlay.extents(), SharedMaps.rootOf(overlay.extents()));
             } catch (NoSuchFileException e) {
                 // The worker has just replaced this overlay.
             }

@@ -1,13 +1,17 @@
 package dev.stardust.vm.worker;
 
-import dev.stardust.vm.layout.DataLayout;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chunk.store.SegmentDirectory;
 import dev.stardust.hypervisor.machine.MachineLife;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
+import dev.stardust.vm.layout.DataLayout;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -45,7 +49,10 @@ final class SlotObserver implements WorkerHandle.Observer {
                     new MachineInfo(
                             vm, info.epoch(), info.tag(), Phase.FAILED, "it is no longer in worker " + worker.id()));
         }
-        slot.retired = slot.found && (!workers.build.equals(hello.build()) || lostRamDirectory(worker.folder()));
+        slot.retired = slot.found
+                && (!workers.build.equals(hello.build())
+                        || lostRamDirectory(worker.folder())
+                        || predatesTier(worker.folder()));
         slot.ready.complete(null);
         if (slot.retired || (slot.found && slot.strict)) {
             workers.shutDownIfIdle(slot);
@@ -54,7 +61,8 @@ final class SlotObserver implements WorkerHandle.Observer {
 
     /** Such a worker cannot reach the node's present directory in memory, which encryption needs. */
     private static boolean lostRamDirectory(Path worker) {
-        return Files.isDirectory(DataLayout.ram(worker.getParent().getParent())) && Files.notExists(DataLayout.workerRam(worker));
+        return Files.isDirectory(DataLayout.ram(worker.getParent().getParent()))
+                && Files.notExists(DataLayout.workerRam(worker));
     }
 
     @Override
@@ -97,5 +105,19 @@ final class SlotObserver implements WorkerHandle.Observer {
         if (slot.ready.completeExceptionally(why)) {
             log.error("worker {} cannot be used: {}", worker.id(), why.getMessage());
         }
+    }
+
+    /** A worker's sandbox allows only the tier directories that were linked before it started. */
+    private static boolean predatesTier(Path worker) {
+        Path segments = DataLayout.segments(worker.getParent().getParent());
+        return Stream.of(SegmentDirectory.L2, SegmentDirectory.L3).anyMatch(tier -> {
+            try {
+                return Files.getLastModifiedTime(tier.path(segments), LinkOption.NOFOLLOW_LINKS)
+                                .compareTo(Files.getLastModifiedTime(worker.resolve(WorkerFile.NAME)))
+                        > 0;
+            } catch (IOException notConfigured) {
+                return false;
+            }
+        });
     }
 }
