@@ -192,7 +192,7 @@ class ScrubTest {
         Quarantine quarantine = new Quarantine(dir);
         quarantine.add(3, 64);
         quarantine.add(4, 128);
-        quarantine.forget(4);
+        quarantine.retain(segment -> segment != 4);
         Path file = dir.resolve("quarantine.json");
         String text = Files.readString(file);
         assertTrue(text.startsWith("stardust-quarantine 1 crc32c="), text);
