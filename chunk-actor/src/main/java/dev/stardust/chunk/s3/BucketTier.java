@@ -295,21 +295,22 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
 
     private void pollDownloads() {
         List<BucketEntry> pending = state.entries().stream().filter(BucketEntry::isDownloading).toList();
+        unchangedSinceNs.keySet().stream()
+                .filter(entry -> !entry.cluster().equals(cluster) && pending.isEmpty())
+                .map(entry -> repository(entry).index())
+                .forEach(finished -> finished.remove(finished.packs().keySet()));
         unchangedSinceNs.keySet().retainAll(pending);
         for (BucketEntry entry : pending) {
             long sinceNs = unchangedSinceNs.computeIfAbsent(entry, first -> System.nanoTime());
             if (registry.leaderTerm().isPresent() && System.nanoTime() - sinceNs > DOWNLOAD_AFTER_NS) {
-                unchangedSinceNs.remove(entry);
+                
                 try {
                     download(entry, Progress.NONE);
                 } catch (IOException e) {
                     LOG.warn("cannot download from the bucket, will retry: {}", e.getMessage());
-                }
-            }
-        }
-    }
+unchangedSinceNs.put(entry, System.nanoTime()); } } } }
 
-    /** Finishes a recorded download now, unless it has finished. Blocks. */
+/** Finishes a recorded download now, unless it has finished. Blocks. */
     public void download(BucketEntry started, Progress progress) throws IOException {
         synchronized (downloadLock) {
 state.catchUp();

@@ -78,6 +78,9 @@ final class IdTable implements AutoCloseable {
 
     void retain(LongPredicate value) {
         rebuild(slots, value);
+        if (4 * size < slots) {
+            rebuild(size + size / 2, kept -> true);
+        }
     }
 
     private void rebuild(long wantedSlots, LongPredicate keeps) {

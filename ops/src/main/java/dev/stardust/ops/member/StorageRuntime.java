@@ -75,7 +75,7 @@ final class StorageRuntime {
                 member.registry(),
                 member.identity().cluster(),
                 Optional.ofNullable(settings.storage().get("--l4-url")).map(url -> BucketUrl.parse(url, Map.of())),
-                // The URLs are complete, so the node's variables must not redirect them.
+                // These URLs already name their server.
                 url -> Bucket.open(BucketUrl.parse(url, Map.of()), System.getenv(), data),
                 () -> member.catalog().now().allHaveLevel(HostEntry.STORAGE_LEVEL)));
         chunks.setRemote(buckets);

@@ -1,5 +1,6 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.vm.catalog.TierPin;
 import dev.stardust.chunk.s3.BucketBackup;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.vm.catalog.ClusterSetting;
@@ -40,6 +41,7 @@ record BackupState(
     static boolean isPortable(String key) {
         return KINDS.stream().anyMatch(kind -> key.startsWith(kind.key("")))
                 || key.equals(Kind.SETTINGS.key(Kind.DEFAULT_KERNEL))
+|| key.startsWith(Kind.SETTINGS.key(TierPin.PREFIX))
                 || Stream.of(ClusterSetting.values()).anyMatch(setting -> key.equals(Kind.SETTINGS.key(setting.label())));
     }
 

@@ -14,7 +14,7 @@ import java.util.stream.Stream;
  * @param kind image, snapshot, vm or volume
  */
 public record TierPin(String kind, String name) {
-    private static final String PREFIX = "tier-pins/";
+    public static final String PREFIX = "tier-pins/";
     private static final Map<String, Kind<?>> KINDS = new TreeMap<>(
             Map.of("image", Kind.IMAGES, "snapshot", Kind.SNAPSHOTS, "vm", Kind.VMS, "volume", Kind.VOLUMES));
 
