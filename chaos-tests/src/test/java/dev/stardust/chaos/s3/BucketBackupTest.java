@@ -1,5 +1,6 @@
 package dev.stardust.chaos.s3;
 
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import org.junit.jupiter.api.io.CleanupMode;
 import dev.stardust.chaos.Cli;
 import java.nio.file.Files;
@@ -114,6 +115,30 @@ class BucketBackupTest {
                 fresh.out("run --name idle --host new-1 --from idle-backup");
                 fresh.assertReads("idle", "cold", 8);
             }
+        }
+    }
+
+    @Test
+    @Tag("soak")
+    void persistentMemoryIsRestoredOnlyWithTheRecoveryKey() throws Exception {
+        String url = S3Server.shared().url(prefix);
+        Path recovery = directory.resolve("recovery");
+        try (BucketCluster old = new BucketCluster(directory.resolve("old"), 1)) {
+            Cli.of(old.nodes, old.operator.at()).runLong("image", "build", "busybox").ok();
+            old.out("run -d --name app --host old-1 --memory 160MiB --persistent-memory 16MiB busybox sleep 9999");
+            old.operator.shell("app", "echo warm >/run/persistent/region; sync");
+            old.out("cluster export-key " + recovery);
+            old.out("cluster backup --to " + url);
+        }
+        try (BucketCluster keyless = new BucketCluster(directory.resolve("keyless"), 1)) {
+            assertTrue(keyless.operator.type("cluster restore --yes --from " + url).ok().err().contains("starts empty"));
+            assertFalse(keyless.operator.shell("app", "ls /run/persistent").contains("region"));
+        }
+        Path master = Files.writeString(directory.resolve("master"), UUID.randomUUID().toString());
+        try (BucketCluster fresh = new BucketCluster(directory.resolve("new"), 1, "STARDUST_MASTER_KEY_FILE=" + master)) {
+            fresh.out("cluster encrypt --recovery-key " + recovery);
+            fresh.out("cluster restore --yes --from " + url);
+            assertEquals("warm\n", fresh.operator.shell("app", "cat /run/persistent/region"));
         }
     }
 }
