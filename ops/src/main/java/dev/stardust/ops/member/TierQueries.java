@@ -16,7 +16,11 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 public final class TierQueries {
     public static final String NAME = "tiers";
 
-    /** @param vm the VM whose data to locate, with its volumes; null for the state of the tiers */
+    /**
+     * A request to a host.
+     *
+     * @param vm the VM whose data to locate, with its volumes; null for the state of the tiers
+     */
     public record Query(String vm, List<String> volumes, ActorRef<Response> replyTo) implements ClusterMessage {}
 
     /** Only one of the fields is set. */

@@ -15,10 +15,18 @@ public final class Tiers {
 
     private Tiers() {}
 
-    /** @param latencyBoundsUs the upper bound of each latency bucket except the last, in microseconds */
+    /**
+     * The tiers of the cluster.
+     *
+     * @param latencyBoundsUs the upper bound of each latency bucket except the last, in microseconds
+     */
     public record Status(List<Host> hosts, List<Long> latencyBoundsUs, List<Pin> pins) {}
 
-    /** @param problem why the host's tiers are unknown, or empty */
+    /**
+     * The tiers of one host.
+     *
+     * @param problem why the host's tiers are unknown, or empty
+     */
     public record Host(String name, List<Tier> tiers, String problem) {}
 
     /**
@@ -43,10 +51,18 @@ public final class Tiers {
             List<Long> latency,
             String problem) {}
 
-    /** @param name NAME, or KIND/NAME if several kinds have that name */
+    /**
+     * The object to pin or unpin.
+     *
+     * @param name NAME, or KIND/NAME if several kinds have that name
+     */
     public record Target(@Needed String name) {}
 
-    /** @param exists whether there is an object of that name now */
+    /**
+     * A pinned name.
+     *
+     * @param exists whether there is an object of that name now
+     */
     public record Pin(@OneOf({"image", "snapshot", "vm", "volume"}) String kind, String name, boolean exists) {}
 
     /**
