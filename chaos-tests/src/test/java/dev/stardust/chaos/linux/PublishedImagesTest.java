@@ -258,6 +258,7 @@ class PublishedImagesTest {
                 "early\n", there.run("run", "--rm", url, "echo", "early").ok().out());
         there.run("image", "rm", "app").ok();
         awaitEvent("else-0", "was cancelled");
+        there.run("prune").ok();
 
         // Without a name file, the command cannot tell that the node sees the directory, and sends a zip file.
         String hash = there.run("image", "warm", "--boot-only", "-o", "json", url)

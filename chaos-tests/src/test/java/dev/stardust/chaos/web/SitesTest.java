@@ -152,6 +152,7 @@ class SitesTest {
     }
 
     @Test
+    @Tag("soak")
     void webTransfersSurviveFaults() throws IOException {
         try (FaultProxy proxy = new FaultProxy(nginx.port())) {
             transferWithFaults(proxy, proxy.endpoint() + "/upload/images");
