@@ -134,6 +134,11 @@ class ArchitectureTest {
                                     "dev.stardust.chunk.store..",
                                     // Proxies and private certificate authorities.
                                     "dev.stardust.chunk.http..",
+                                    // Publishes images, and reports the errors of that code.
+                                    "dev.stardust.chunk.distribution..",
+                                    "dev.stardust.chunk.chunk..",
+                                    "dev.stardust.vm.image..",
+                                    "dev.stardust.cluster.protocol..",
                                     // Parses bucket URLs.
                                     "dev.stardust.chunk.s3..",
                                     // The token and the lock in a node's data directory.

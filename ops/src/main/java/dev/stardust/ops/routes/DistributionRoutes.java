@@ -10,6 +10,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.FileWork;
+import dev.stardust.ops.member.LargerDisks;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Distribution;
@@ -47,8 +48,10 @@ final class DistributionRoutes {
         return node.get()
                 .catalog()
                 .current()
-                .thenApply(picture -> new Distribution.Publication(
-                        Json.tree(PublishedImage.of(picture, ImageRoutes.find(picture, name)))));
+                .thenApplyAsync(
+                        picture -> new Distribution.Publication(Json.tree(
+                                PublishedImage.of(picture, ImageRoutes.find(picture, name), new LargerDisks(node)))),
+                        node.get().blocking());
     }
 
     private CompletionStage<Distribution.Pulled> pull(Distribution.PublishedPull request, Job job) {

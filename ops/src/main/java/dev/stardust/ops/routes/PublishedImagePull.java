@@ -16,6 +16,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.ops.member.LargerDisks;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Distribution;
@@ -40,6 +41,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** One pull of a published image: checks its signer, loads its chunks and registers it. Blocks. */
 final class PublishedImagePull {
@@ -95,8 +97,9 @@ final class PublishedImagePull {
         ImageOrigin origin = new ImageOrigin(
                 source, Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), image.steps(), null);
         ImageEntry entry = new ImageEntry(image.disk(), chunks.sizeBytes(), image.sha256(), image.boot(), origin);
+        String rootDisk = image.bootSet() == null ? image.disk() : entry.defaultRootDisk(new LargerDisks(() -> member));
         member.catalog()
-                .change("registering image " + name, now -> registration(now, name, image, entry, load))
+                .change("registering image " + name, now -> registration(now, name, image, entry, rootDisk, load))
                 .toCompletableFuture()
                 .join();
         if (image.kernel() != null) {
@@ -167,7 +170,7 @@ final class PublishedImagePull {
     }
 
     private Change<Void> registration(
-            Picture picture, String name, PublishedImage image, ImageEntry entry, ImageLoad load) {
+            Picture picture, String name, PublishedImage image, ImageEntry entry, String rootDisk, ImageLoad load) {
         requireReplaceable(picture, name);
         List<Compare> when = new ArrayList<>(List.of(picture.unchanged(Kind.IMAGES, name)));
         List<Op> then = new ArrayList<>(List.of(Kind.IMAGES.put(name, entry)));
@@ -183,9 +186,11 @@ final class PublishedImagePull {
                             : new KernelEntry(
                                     pulled.version(), pulled.image(), pulled.modules(), Names.printable(source))));
         }
-        if (image.bootSet() != null
-                && picture.find(Kind.FIRST_READS, image.disk()).isEmpty()) {
-            then.add(Kind.FIRST_READS.put(image.disk(), image.bootSet()));
+        if (image.bootSet() != null) {
+            Stream.of(image.disk(), rootDisk)
+                    .distinct()
+                    .filter(disk -> picture.find(Kind.FIRST_READS, disk).isEmpty())
+                    .forEach(disk -> then.add(Kind.FIRST_READS.put(disk, image.bootSet())));
         }
         if (load != null) {
             then.add(Kind.IMAGE_LOADS.put(image.disk(), load));

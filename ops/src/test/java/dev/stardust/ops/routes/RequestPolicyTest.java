@@ -1,5 +1,6 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.ops.resource.Distribution;
 import dev.stardust.ops.resource.Buckets;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -42,6 +43,7 @@ class RequestPolicyTest {
                 Checks.class,
                 Clusters.class,
                 Deployments.class,
+                Distribution.class,
                 Guests.class,
                 Images.class,
                 GuestGc.class,

@@ -19,4 +19,14 @@ public record ImageEntry(String manifest, long sizeBytes, String sha256, ImageBo
     public String reference() {
         return origin == null ? null : origin.reference();
     }
+
+    /**
+     * Returns the manifest of the root disk of a VM that sets no disk size. It has the same extents as the image, and
+     * the boot set is recorded under its id. Internal: not part of the supported API.
+     */
+    public String defaultRootDisk(ResolvedSpec.Sizes sizes) {
+        return boot != null && boot.fillsDisk() && sizeBytes < SpecResolver.DEFAULT_ROOT_BYTES
+                ? sizes.larger(manifest, SpecResolver.DEFAULT_ROOT_BYTES)
+                : manifest;
+    }
 }

@@ -20,7 +20,7 @@ import java.util.TreeSet;
 /** Looks up the images, bases and kernels that a VM's spec names. */
 final class SpecResolver {
     /** The default minimum size of a root disk that can grow. Only written blocks use host space. */
-    private static final long DEFAULT_ROOT_BYTES = 10L << 30;
+    static final long DEFAULT_ROOT_BYTES = 10L << 30;
 
     private SpecResolver() {}
 

@@ -12,6 +12,7 @@ import dev.stardust.vm.catalog.KernelEntry;
 import dev.stardust.vm.catalog.Kernels;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StoredFile;
 import dev.stardust.vm.spec.GuestSetup;
 import dev.stardust.vm.spec.Workload;
@@ -44,8 +45,8 @@ public record PublishedImage(
     private static final String LINE = "\\P{Cc}{0,4096}";
     private static final String TEXT = "[^\\x00]*";
 
-    /** Describes an image of this cluster. */
-    public static PublishedImage of(Picture picture, ImageEntry image) {
+    /** Describes an image of this cluster. Blocks. */
+    public static PublishedImage of(Picture picture, ImageEntry image, ResolvedSpec.Sizes sizes) {
         ImageBoot boot = image.boot();
         KernelEntry kernel = boot == null || boot.own() != null
                 ? null
@@ -59,7 +60,9 @@ public record PublishedImage(
                 image.sha256(),
                 boot,
                 kernel,
-                picture.find(Kind.FIRST_READS, image.manifest()).orElse(null),
+                picture.find(Kind.FIRST_READS, image.defaultRootDisk(sizes))
+                        .or(() -> picture.find(Kind.FIRST_READS, image.manifest()))
+                        .orElse(null),
                 image.origin() == null ? List.of() : image.origin().steps());
     }
 
