@@ -82,10 +82,13 @@ public final class DataKey {
             int length = plain.remaining();
             NativeCipher cipher = NATIVE_GCM.get();
             cipher.init(true, encoded(), nonce);
-            cipher.update(take(plain, length), take(out.put(nonce), length), length);
+            try {
+cipher.update(take(plain, length), take(out.put(nonce), length), length);
             cipher.writeTag(take(out, TAG_BYTES));
-            Reference.reachabilityFence(plain);
+            } finally {
+Reference.reachabilityFence(plain);
             Reference.reachabilityFence(out);
+}
             return;
         }
         try {
@@ -103,7 +106,12 @@ public final class DataKey {
         byte[] nonce = new byte[NONCE_BYTES];
         encrypted.get(nonce);
         if (isNative(encrypted, out)) {
-            return decryptNatively(nonce, encrypted, out);
+            try {
+return decryptNatively(nonce, encrypted, out);
+} finally {
+Reference.reachabilityFence(encrypted);
+Reference.reachabilityFence(out);
+}
         }
         try {
             cipher(Cipher.DECRYPT_MODE, nonce).doFinal(encrypted, out);
@@ -126,8 +134,6 @@ public final class DataKey {
             NativeBuffer.zero(plain, length);
             out.position(out.position() - length);
         }
-        Reference.reachabilityFence(encrypted);
-        Reference.reachabilityFence(out);
         return valid;
     }
 

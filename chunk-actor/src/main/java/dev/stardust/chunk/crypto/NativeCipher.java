@@ -87,14 +87,20 @@ final class NativeCipher {
     }
 
     boolean verifyTag(long tag) {
-        boolean valid = C.gcry_cipher_checktag(handle, tag, AES_BYTES) == 0;
-        Reference.reachabilityFence(this);
-        return valid;
+        return succeeded(C.gcry_cipher_checktag(handle, tag, AES_BYTES));
+    }
+
+    /** Also keeps the cleaner from closing the handle during the call that returned this code. */
+    private boolean succeeded(int error) {
+        try {
+            return error == 0;
+        } finally {
+            Reference.reachabilityFence(this);
+        }
     }
 
     private void check(int error) {
-        Reference.reachabilityFence(this);
-        if (error != 0) {
+        if (!succeeded(error)) {
             throw new IllegalStateException("a cipher function of libgcrypt failed with error " + error);
         }
     }

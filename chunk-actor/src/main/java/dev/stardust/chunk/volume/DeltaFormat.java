@@ -89,8 +89,11 @@ final class DeltaFormat {
             header.key().put(b, KEY_AT);
         }
         b.putInt(HEADER_CRC_AT, crc(b, HEADER_CRC_AT));
-        file.write(0, page.address(), PAGE_BYTES);
-        Reference.reachabilityFence(page);
+        try {
+file.write(0, page.address(), PAGE_BYTES);
+} finally {
+Reference.reachabilityFence(page);
+}
         file.truncate(header.fileBytes());
     }
 

@@ -1,6 +1,7 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.cluster.registry.DurableFiles;
+import dev.stardust.ops.launch.TokenFile;
+
 import dev.stardust.cluster.security.KeyEnvelope;
 import dev.stardust.cluster.security.keys.HostKeys;
 import dev.stardust.hypervisor.libc.OwnerOnly;
@@ -166,9 +167,7 @@ final class EncryptionCommands {
             KeyEnvelope envelope = new KeyEnvelope();
             byte[] key = envelope.openKey(client.ask(Encryption.EXPORT, new Clusters.Offer(envelope.offer()))
                     .sealed());
-            Files.write(
-                    Files.createFile(file, OwnerOnly.file()), key, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
-            DurableFiles.syncFolder(directory);
+            TokenFile.replace(Files.createFile(file, OwnerOnly.file()), new String(key, StandardCharsets.US_ASCII));
             String id = client.ask(Encryption.EXPORTED, new Named(HostKeys.idOf(key)))
                     .name();
             CliContext.current()

@@ -59,7 +59,11 @@ public final class Encryption {
 
     private Encryption() {}
 
-    /** @param recoveryKey the content of a recovery key file, whose key a new cluster adopts; or missing */
+    /**
+     * The options of the encryption.
+     *
+     * @param recoveryKey the content of a recovery key file, whose key a new cluster adopts; or missing
+     */
     public record Encrypt(String recoveryKey) {}
 
     /** The cluster key, which only the sender of the offer can decrypt. */
