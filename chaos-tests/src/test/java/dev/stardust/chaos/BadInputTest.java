@@ -192,7 +192,7 @@ class BadInputTest {
         Path damaged = Files.createDirectories(folder.resolve("damaged"));
         Files.writeString(
                 damaged.resolve("id.json"),
-                text.replaceFirst("stardust-node 2 ", "stardust-node 1 ").replace("node-1", "node-2"));
+                text.replaceFirst("stardust-node 3 ", "stardust-node 2 ").replace("node-1", "node-2"));
         start(damaged, LocalCluster.freePortBase(1)).refused(REFUSED, "id.json is damaged", "backup");
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.bench.store;
 
+import java.util.List;
 import java.io.IOException;
 import dev.stardust.chaos.bench.InProcessCli;
 import dev.stardust.ops.demo.LocalCluster;
@@ -10,7 +11,8 @@ record GuestNode(LocalCluster cluster, LocalCluster.Member member) {
     static final int TIMEOUT_MS = 300_000;
 
     static GuestNode start(Path folder, Teardown teardown) throws IOException {
-        LocalCluster cluster = teardown.add(new LocalCluster(folder));
+        // Stopped VMs keep their memory reservations.
+ LocalCluster cluster = teardown.add(new LocalCluster(folder, List.of("--memory-mib", "1000000")));
         GuestNode node = new GuestNode(cluster, cluster.add(1, LocalCluster.freePortBase(1)));
         cluster.form(TIMEOUT_MS);
         return node;
