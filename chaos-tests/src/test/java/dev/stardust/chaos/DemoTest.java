@@ -300,6 +300,7 @@ class DemoTest {
 
     @Test
     @Order(3)
+    @Tag("soak")
     void guestDetectsCorruptedMemory() throws IOException {
         String vm = vmOn(from);
         int pid = LocalCluster.workerProcesses(from).get(0).pid();

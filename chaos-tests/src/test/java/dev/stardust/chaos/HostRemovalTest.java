@@ -20,11 +20,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * Shrinks a cluster from four hosts to one. The last host must have the image that was imported on the first, and the
- * VM that ran there.
- */
-@Tag("alone")
+/** Shrinks a cluster to one host, which must then have the images and VMs of the others. */
 @Timeout(600)
 class HostRemovalTest {
     private static final int LIMIT_MS = 120_000;
@@ -53,6 +49,7 @@ class HostRemovalTest {
 
     @Test
     @Tag("soak")
+    @Tag("alone")
     void dataAndVmsSurviveDrainLeaveAndRemovalOfHosts(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
             throws Exception {
         try (TestCluster cluster = TestCluster.start(folder, 1, 19)) {
@@ -141,6 +138,7 @@ class HostRemovalTest {
 
     @Test
     @Tag("soak")
+    @Tag("alone")
     void hostAddedAfterTheBackupSurvivesARestore(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
             throws Exception {
         try (TestCluster cluster = TestCluster.start(folder, 3, 19)) {

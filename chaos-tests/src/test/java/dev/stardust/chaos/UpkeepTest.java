@@ -230,6 +230,7 @@ class UpkeepTest {
     }
 
     @Test
+    @Tag("soak")
     void stopAndForcedRemovalCancelAMigration() throws Exception {
         operator.out("run --name torn --memory 32MiB --host node-1 --args fill_mib=16");
         for (String command : List.of("stop torn", "rm --force torn")) {

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.format;
 
+import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -155,6 +156,7 @@ class DamagedInputTest {
                 "echo {} >metadata.json; tar -czf in metadata.json disk.raw",
                 "echo '<Envelope/>' >a.ovf; qemu-img convert -O vmdk disk.raw a.vmdk; tar -cf in a.ovf a.vmdk"
             })
+    @Tag("soak")
     void noCutOfAWrapperLosesData(String script) throws IOException {
         assertNoCutLosesData(create(script));
     }

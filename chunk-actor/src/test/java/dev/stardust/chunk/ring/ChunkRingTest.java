@@ -1,5 +1,6 @@
 package dev.stardust.chunk.ring;
 
+import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -155,6 +156,7 @@ class ChunkRingTest {
     }
 
     @Test
+    @Tag("soak")
     void aStoppedHostIsReplacedByTheOtherReplicaAndByAnotherMember() throws IOException {
         start(IMPATIENT_MS);
         setRing(RING);

@@ -1,5 +1,6 @@
 package dev.stardust.vm.agent;
 
+import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -38,6 +39,7 @@ final class AgentFuzzTest {
 
     /** Runs an agent built with the address sanitizer, as an unprivileged user. */
     @Test
+    @Tag("soak")
     void agentServesNextConnectionAfterMalformedInput() throws Exception {
         long seed = System.nanoTime();
         System.out.println("AgentFuzzTest: seed " + seed);

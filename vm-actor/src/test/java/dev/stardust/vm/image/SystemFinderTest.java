@@ -1,5 +1,6 @@
 package dev.stardust.vm.image;
 
+import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -204,6 +205,7 @@ class SystemFinderTest {
 
     /** Whatever debugfs reports, the search must soon return a result or an error. */
     @Test
+    @Tag("soak")
     void damagedFileSystemsGiveAnAnswerOrAnError() throws IOException {
         debian();
         kernels("boot/");

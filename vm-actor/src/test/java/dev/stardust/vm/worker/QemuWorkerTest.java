@@ -237,6 +237,7 @@ class QemuWorkerTest {
     }
 
     @Test
+    @Tag("soak")
     void clonesStartFromABaseThatTheyCannotWrite() throws Exception {
         RemoteMachine first = await(workers.start(spec("first", kernel, null), true));
         until("the guest is ready", () -> serial("first").contains("ready"));
