@@ -29,7 +29,8 @@ class HostRemovalTest {
     private LocalCluster nodes;
 
     @Test
-    void aVmSurvivesTheRemovalOfADeadHostAndOfItsOwn(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder) throws Exception {
+    void aVmSurvivesTheRemovalOfADeadHostAndOfItsOwn(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
+            throws Exception {
         try (TestCluster cluster = TestCluster.start(folder, 3, 19)) {
             nodes = cluster.nodes();
             Operator operator = new Operator(nodes, nodes.member("node-1"));
@@ -42,8 +43,16 @@ class HostRemovalTest {
             assertEquals("node-1\n", operator.out("node ls -q"));
             assertEquals("running", operator.of("web", "state"));
             cluster.run("new", operator.at(), 32, GUEST);
-            LocalCluster.await("the new guest has read its disk", LIMIT_MS, () -> GuestLog.read(operator.at().serialLog("new")).diskSha256().isPresent());
-            assertEquals(0, GuestLog.read(operator.at().serialLog("web")).last().orElseThrow().errors());
+            LocalCluster.await("the new guest has read its disk", LIMIT_MS, () -> GuestLog.read(
+                            operator.at().serialLog("new"))
+                    .diskSha256()
+                    .isPresent());
+            assertEquals(
+                    0,
+                    GuestLog.read(operator.at().serialLog("web"))
+                            .last()
+                            .orElseThrow()
+                            .errors());
         }
     }
 

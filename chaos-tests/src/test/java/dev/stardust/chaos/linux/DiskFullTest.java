@@ -1,12 +1,12 @@
 package dev.stardust.chaos.linux;
 
-import dev.stardust.chunk.volume.Headroom;
-import dev.stardust.chaos.Operator;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.Operator;
+import dev.stardust.chunk.volume.Headroom;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
@@ -226,7 +226,8 @@ class DiskFullTest {
         makeRoom();
         LocalCluster.await("the second file is deduplicated", LIMIT_MS, () -> usage("writableBytes") < 2 << 20);
         assertEquals(sum, shell("trimmed", "echo 3 >/proc/sys/vm/drop_caches; sha256sum /data/new"));
-        for (String command : List.of("rm --force trimmed", "cluster set dedup-after 60", "cluster set collect-after 1200")) {
+        for (String command :
+                List.of("rm --force trimmed", "cluster set dedup-after 60", "cluster set collect-after 1200")) {
             operator.out(command);
         }
     }

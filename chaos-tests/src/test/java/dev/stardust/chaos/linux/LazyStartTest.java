@@ -112,15 +112,16 @@ class LazyStartTest {
                 .fed(Files.write(folder.resolve("goods"), goods), "exec", "-i", "lazy", "sh", "-c", "cat >/run/goods")
                 .ok();
         form(moves ? 2 : 1);
- byte[] bundle = packed("lazy");
+        byte[] bundle = packed("lazy");
 
         int heldAt = new String(bundle, StandardCharsets.ISO_8859_1)
                 .indexOf(new String(goods, 20 << 20, 32, StandardCharsets.ISO_8859_1));
         assertTrue(heldAt > 0);
         try (ThrottlingServer server = new ThrottlingServer(bundle, heldAt)) {
-            Future<Cli.Answer> run = beside.submit(() -> there("run", server.address(), "--host", moves ? "else-1" : "else-0"));
- if (ArrivingRam.isPossible()) {
- await("ready", "true");
+            Future<Cli.Answer> run =
+                    beside.submit(() -> there("run", server.address(), "--host", moves ? "else-1" : "else-0"));
+            if (ArrivingRam.isPossible()) {
+                await("ready", "true");
                 assertEquals(
                         "early\n", there("exec", "lazy", "echo", "early").ok().out());
                 Future<Cli.Answer> reading =
@@ -138,9 +139,9 @@ class LazyStartTest {
             run.get().ok();
         }
         if (moves) {
-there("clone", "lazy", "--name", "copy").ok();
-        there("migrate", "lazy", "--to", "else-0").ok();
-}
+            there("clone", "lazy", "--name", "copy").ok();
+            there("migrate", "lazy", "--to", "else-0").ok();
+        }
         for (String vm : moves ? List.of("lazy", "copy") : List.of("lazy")) {
             assertEquals(
                     sum,

@@ -1,35 +1,36 @@
 package dev.stardust.chaos.linux;
 
-import dev.stardust.chunk.volume.ExtentMap;
-import dev.stardust.chunk.volume.DiskLayers;
-import dev.stardust.ops.member.FileWork;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.vm.start.HostDisks;
-import dev.stardust.chunk.volume.OverlayFiles;
-import java.util.Random;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chaos.Operator;
+import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.chunk.volume.ExtentMap;
+import dev.stardust.chunk.volume.OverlayFiles;
+import dev.stardust.ops.demo.GuestLog;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.member.FileWork;
+import dev.stardust.vm.start.HostDisks;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Random;
+import java.util.UUID;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
-import java.util.function.BooleanSupplier;
-import org.junit.jupiter.api.extension.ExtendWith;
-import java.nio.file.Files;
-import java.io.IOException;
-import java.util.List;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.chunk.store.NativeFile;
-import dev.stardust.chaos.Operator;
-import java.nio.file.Path;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import java.util.UUID;
-import java.io.UncheckedIOException;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertFalse;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the background deduplication of the writes of Linux guests. */
 @Tag("linux-portable")
@@ -59,7 +60,8 @@ class PortableDedupTest {
     }
 
     private static void start(String vm, String options) throws Exception {
-        pair.run(("-d --memory 128MiB --host node-1 --name " + vm + options + " busybox sleep 100000").split(" ")).ok();
+        pair.run(("-d --memory 128MiB --host node-1 --name " + vm + options + " busybox sleep 100000").split(" "))
+                .ok();
         pair.awaitReady(vm);
     }
 
@@ -76,7 +78,8 @@ class PortableDedupTest {
     private static long deltaBytes(Member host, String directory) {
         long bytes = 0;
         try (Stream<Path> files = Files.list(host.data().resolve(directory))) {
-            for (Path delta : files.filter(file -> file.toString().matches(".*delta(\\.\\d+)?")).toList()) {
+            for (Path delta : files.filter(file -> file.toString().matches(".*delta(\\.\\d+)?"))
+                    .toList()) {
                 try (NativeFile file = NativeFile.openRead(delta)) {
                     bytes += file.dataBytes();
                 }
@@ -109,7 +112,8 @@ class PortableDedupTest {
         awaitDeduplicated(pair.first(), "vms/twice");
         operator.out("prune");
         long stored = chunkBytes();
-        assertTrue(stored - before > 6 * MIB && stored - before < 14 * MIB, "24 MiB take " + (stored - before) + " bytes");
+        assertTrue(
+                stored - before > 6 * MIB && stored - before < 14 * MIB, "24 MiB take " + (stored - before) + " bytes");
         verify("twice");
         String shown = operator.out("df");
         assertTrue(shown.matches("(?s)TYPE .*\nnode-2 .*\nlogical .*B, stored .*B, ratio \\d+\\.\\d\n"), shown);
@@ -123,8 +127,10 @@ class PortableDedupTest {
     @Test
     @Tag("soak")
     void volumesAndStrictVmsTakePartOnlyIfTheyOptIn() throws Exception {
-        String vm = "image: busybox, memory: 128MiB, isolation: strict, command: [sleep, '100000'], hypervisor: " + PortableNodes.HYPERVISOR;
-        operator.with("deploy", "{name: opt, vms: [{name: closed, " + vm + "}, {name: open, dedup: true, " + vm + "}]}").ok();
+        String vm = "image: busybox, memory: 128MiB, isolation: strict, command: [sleep, '100000'], hypervisor: "
+                + PortableNodes.HYPERVISOR;
+        operator.with("deploy", "{name: opt, vms: [{name: closed, " + vm + "}, {name: open, dedup: true, " + vm + "}]}")
+                .ok();
         start("mixed", " --dedup=false -v plain:/plain:size=64MiB -v opted:/opted:size=64MiB:dedup");
         pair.awaitReady("closed");
         pair.awaitReady("open");
@@ -139,17 +145,23 @@ class PortableDedupTest {
         assertTrue(deltaBytes(pair.first(), "vms/mixed") > 8 * MIB);
         assertTrue(deltaBytes(pair.first(), "volumes/plain") > 8 * MIB);
         verify("open");
- operator.with("deploy", "{name: opt, vms: [{name: open, " + vm + "}]}").ok();
- verify("open");
- pair.shell("open", "rm /a && sync && fstrim /");
- DiskLayers disk = HostDisks.layers(hostOf("open").vmFolder("open"), 0);
- await("a VM that has opted out releases discarded chunks", () -> FileWork.done(() -> ExtentMap.open(OverlayFiles.active(disk).orElseThrow().extents())).count() < 150);
+        operator.with("deploy", "{name: opt, vms: [{name: open, " + vm + "}]}").ok();
+        verify("open");
+        pair.shell("open", "rm /a && sync && fstrim /");
+        DiskLayers disk = HostDisks.layers(hostOf("open").vmFolder("open"), 0);
+        await(
+                "a VM that has opted out releases discarded chunks",
+                () -> FileWork.done(() -> ExtentMap.open(
+                                        OverlayFiles.active(disk).orElseThrow().extents()))
+                                .count()
+                        < 150);
         operator.out("deployment rm --force opt");
 
         operator.out("migrate mixed --to node-2");
         awaitDeduplicated(pair.second(), "volumes/opted");
         operator.out("stop mixed");
-        pair.run("--rm", "-v", "opted:/opted:ro", "busybox", "md5sum", "/opted/a").ok();
+        pair.run("--rm", "-v", "opted:/opted:ro", "busybox", "md5sum", "/opted/a")
+                .ok();
         operator.out("volume resize opted 128MiB");
         operator.out("start mixed");
         verify("mixed");
@@ -233,7 +245,9 @@ class PortableDedupTest {
         awaitDeduplicated(pair.first(), "vms/killed");
         verify("killed");
         startSlowPass("killed", false);
-        ProcessHandle.of(pair.vm("killed").path("workerPid").asLong()).orElseThrow().destroyForcibly();
+        ProcessHandle.of(pair.vm("killed").path("workerPid").asLong())
+                .orElseThrow()
+                .destroyForcibly();
         operator.await("/vms/killed", "restarts", "1");
         awaitDeduplicated(pair.first(), "vms/killed");
         operator.out("prune");
@@ -249,11 +263,20 @@ class PortableDedupTest {
         byte[] image = new byte[64 << 20];
         new Random(1).nextBytes(image);
         operator.out("image import --name churn " + Files.write(folder.resolve("churn"), image));
-        pair.cli().run("run", "--name=churn", "--host=node-1", "--memory=32MiB", "--image=churn",
-                "--args=fill_mib=4 ws_mib=1 rate_mibs=0 disk_kibs=192 disk_ws_mib=32 hb_ms=250").ok();
+        pair.cli()
+                .run(
+                        "run",
+                        "--name=churn",
+                        "--host=node-1",
+                        "--memory=32MiB",
+                        "--image=churn",
+                        "--args=fill_mib=4 ws_mib=1 rate_mibs=0 disk_kibs=192 disk_ws_mib=32 hb_ms=250")
+                .ok();
         operator.out("cluster set collect-after 1");
         DiskLayers disk = HostDisks.layers(pair.first().vmFolder("churn"), 0);
-        await("three passes are committed", () -> FileWork.done(() -> OverlayFiles.active(disk)).filter(overlay -> overlay.generation() >= 3).isPresent());
+        await("three passes are committed", () -> FileWork.done(() -> OverlayFiles.active(disk))
+                .filter(overlay -> overlay.generation() >= 3)
+                .isPresent());
         assertEquals(List.of(), GuestLog.read(pair.first().serialLog("churn")).complaints());
         assertEquals("running", operator.of("churn", "state"));
         pair.remove("churn");

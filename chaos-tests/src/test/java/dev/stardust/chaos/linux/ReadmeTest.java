@@ -72,16 +72,16 @@ class ReadmeTest {
             checkRepeatedUpAndDoctor(shell);
 
             if (withCluster) {
-for (String command : commands(readme, "A first cluster")) {
-                type(shell, command);
-            }
-            String ps = outputOf("./stardust ps");
-            assertEquals(4, runningOn(ps, "\\S+").size(), ps);
-            assertEquals(2, runningOn(ps, "node-2").size(), ps);
-            assertTrue(runningOn(ps, "node-2").contains("app-1"), ps);
+                for (String command : commands(readme, "A first cluster")) {
+                    type(shell, command);
+                }
+                String ps = outputOf("./stardust ps");
+                assertEquals(4, runningOn(ps, "\\S+").size(), ps);
+                assertEquals(2, runningOn(ps, "node-2").size(), ps);
+                assertTrue(runningOn(ps, "node-2").contains("app-1"), ps);
 
-            type(shell, "! grep -qs 'Node[M]ain' /proc/[0-9]*/cmdline");
-}
+                type(shell, "! grep -qs 'Node[M]ain' /proc/[0-9]*/cmdline");
+            }
             shell.send("exit\n");
             assertEquals(0, shell.await(TIMEOUT), shell::shown);
         }

@@ -13,7 +13,7 @@ public final class Marking {
     private final SegmentLedger ledger;
     private final Writers writers;
     private final long startEpoch;
-private volatile long epoch;
+    private volatile long epoch;
 
     Marking(ChunkStore store, ChunkIndex index, SegmentLedger ledger, Writers writers) {
         this.store = store;
@@ -22,7 +22,7 @@ private volatile long epoch;
         this.writers = writers;
         writers.nextEpoch(index::nextEpoch);
         epoch = writers.epoch();
- startEpoch = epoch;
+        startEpoch = epoch;
     }
 
     /** Makes {@link #isSettled} also wait for the writers that have started up to now. */
@@ -61,8 +61,8 @@ private volatile long epoch;
             }
             store.pins().forEach(this::keep);
             SweepReport report = new HolePuncher(store, index, ledger).punch();
- writers.collected(startEpoch);
- return report;
+            writers.collected(startEpoch);
+            return report;
         });
     }
 }

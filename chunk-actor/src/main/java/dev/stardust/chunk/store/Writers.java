@@ -12,7 +12,7 @@ final class Writers {
     private final TreeMap<Long, Integer> writing = new TreeMap<>();
 
     private long epoch;
- private long collectedEpoch;
+    private long collectedEpoch;
 
     /** Registers a writer and returns its epoch. */
     synchronized long begin() {

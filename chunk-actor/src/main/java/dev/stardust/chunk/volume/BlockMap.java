@@ -74,10 +74,10 @@ final class BlockMap {
     }
 
     private static boolean isHole(NativeBuffer page) {
- return NativeBuffer.isZero(page.address(), DeltaFormat.PAGE_BYTES);
-}
+        return NativeBuffer.isZero(page.address(), DeltaFormat.PAGE_BYTES);
+    }
 
-private long read(int p, int copy, NativeBuffer into) throws IOException {
+    private long read(int p, int copy, NativeBuffer into) throws IOException {
         file.read(DeltaFormat.mapPosition(p, copy), into.address(), DeltaFormat.PAGE_BYTES);
         return DeltaFormat.mapSequence(into.buffer(), p);
     }

@@ -182,10 +182,10 @@ public final class DeltaEncryption implements AutoCloseable {
     /** Replaces the plain file, and returns the new one, locked. The caller syncs the directory before any write. */
     NativeFile commit() throws IOException {
         for (long at = DeltaFormat.PAGE_BYTES; at < start; at += DeltaFormat.PAGE_BYTES) {
- plain.read(at, buffer.address(), DeltaFormat.PAGE_BYTES);
- if (!NativeBuffer.isZero(buffer.address(), DeltaFormat.PAGE_BYTES)) {
- copy.write(at, buffer.address(), DeltaFormat.PAGE_BYTES);
- }
+            plain.read(at, buffer.address(), DeltaFormat.PAGE_BYTES);
+            if (!NativeBuffer.isZero(buffer.address(), DeltaFormat.PAGE_BYTES)) {
+                copy.write(at, buffer.address(), DeltaFormat.PAGE_BYTES);
+            }
         }
         copy.sync();
         if (!copy.tryLock() || !ownsCopy()) {

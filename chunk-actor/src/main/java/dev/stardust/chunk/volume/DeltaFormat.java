@@ -39,7 +39,7 @@ final class DeltaFormat {
     private static final long MAGIC = 0x5641544C45444453L;
     private static final int VERSION = 1;
     private static final int ENCRYPTED_VERSION = 2;
- private static final int SPARSE_VERSION = 3;
+    private static final int SPARSE_VERSION = 3;
     private static final int KEY_AT = 64;
     private static final int MAP_MAGIC = 0x4D424453;
     private static final int HEADER_CRC_AT = 4092;
@@ -80,7 +80,7 @@ final class DeltaFormat {
         long sizeBytes = header.sizeBytes();
         b.putLong(0, MAGIC);
         int plainVersion = mapPages(sizeBytes) == 1 ? VERSION : SPARSE_VERSION;
- b.putInt(8, header.key() == null ? plainVersion : ENCRYPTED_VERSION);
+        b.putInt(8, header.key() == null ? plainVersion : ENCRYPTED_VERSION);
         b.putInt(12, BLOCK_BYTES);
         b.putLong(16, sizeBytes);
         b.putInt(24, mapPages(sizeBytes));
@@ -90,10 +90,10 @@ final class DeltaFormat {
         }
         b.putInt(HEADER_CRC_AT, crc(b, HEADER_CRC_AT));
         try {
-file.write(0, page.address(), PAGE_BYTES);
-} finally {
-Reference.reachabilityFence(page);
-}
+            file.write(0, page.address(), PAGE_BYTES);
+        } finally {
+            Reference.reachabilityFence(page);
+        }
         file.truncate(header.fileBytes());
     }
 
@@ -113,7 +113,7 @@ Reference.reachabilityFence(page);
             throw new CorruptChunkException(file + " is damaged: its header has a wrong checksum");
         }
         UnsupportedVersionException.check(file, b.getInt(8), SPARSE_VERSION);
- boolean encrypted = b.getInt(8) == ENCRYPTED_VERSION;
+        boolean encrypted = b.getInt(8) == ENCRYPTED_VERSION;
         long size = b.getLong(16);
         if (b.getInt(12) != BLOCK_BYTES
                 || size < 1

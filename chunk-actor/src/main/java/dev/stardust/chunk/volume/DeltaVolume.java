@@ -217,10 +217,12 @@ public final class DeltaVolume implements Volume {
         if (!map.present().contains(b)) {
             return base.extent(offset, runBytes(offset, length));
         }
-        
+
         long at = dataPosition + offset;
         long next = file.nextData(at);
-        return next > at ? -runBytes(offset, Math.min(length, next - at)) : runBytes(offset, Math.min(length, file.nextHole(at) - at));
+        return next > at
+                ? -runBytes(offset, Math.min(length, next - at))
+                : runBytes(offset, Math.min(length, file.nextHole(at) - at));
     }
 
     /** Returns how many of these bytes are all present or all absent, from the first on. */
@@ -327,7 +329,8 @@ public final class DeltaVolume implements Volume {
 
     private boolean isHere(long offset, long length) {
         long first = offset / BLOCK_BYTES;
-        return map.present().contains(first) && map.present().runEnd(first, DeltaFormat.blocks(offset + length)) * BLOCK_BYTES >= offset + length;
+        return map.present().contains(first)
+                && map.present().runEnd(first, DeltaFormat.blocks(offset + length)) * BLOCK_BYTES >= offset + length;
     }
 
     private void noteWritten(long offset, long length) throws IOException {
@@ -437,8 +440,8 @@ public final class DeltaVolume implements Volume {
     /** Marks blocks as written and discards all data. Afterwards only {@link #present} is meaningful. */
     synchronized void keepOnlyBlockMap(DirtyBlocks written) throws IOException {
         for (BlockRange range : written.ranges(0, written.size())) {
- map.add(range.from(), range.to());
-}
+            map.add(range.from(), range.to());
+        }
         file.sync(); // Makes the previous commit's second copies durable before this commit overwrites the first
         // copies.
         map.commit();

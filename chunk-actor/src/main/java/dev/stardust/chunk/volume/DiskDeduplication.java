@@ -145,7 +145,7 @@ public final class DiskDeduplication {
             b = pending.next(to);
         }
         long worthwhile = Math.min(extents * MIN_BYTES_PER_EXTENT, maxBytes == 0 ? Long.MAX_VALUE : maxBytes / 2);
- return gain < Math.max(MIN_BYTES, worthwhile) ? List.of() : regions;
+        return gain < Math.max(MIN_BYTES, worthwhile) ? List.of() : regions;
     }
 
     /** Returns the blocks that are not holes. A discarded block stays in its delta, where it takes no space. */

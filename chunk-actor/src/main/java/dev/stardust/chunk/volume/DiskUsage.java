@@ -18,15 +18,15 @@ public record DiskUsage(long logicalBytes, long deltaBytes, long writtenBytes) {
     public static DiskUsage of(DiskLayers files, ChunkReader chunks) throws IOException {
         DirtyBlocks data = OverlaidVolume.blocks(ExtentMap.open(files.extents(files.ground())));
         long deltaBytes = 0;
- long writtenBytes = 0;
+        long writtenBytes = 0;
         if (Files.exists(files.delta())) {
             try (MachineDisk disk = MachineDisk.open(files, MachineDisk.Ground.of(chunks), MachineDisk.Use.FROZEN)) {
                 DirtyBlocks written = disk.deltaBlocks();
                 data.addAll(disk.chunks().overlayBlocks());
                 data.removeAll(written);
                 DirtyBlocks stored = DiskDeduplication.withData(disk, written);
- data.addAll(stored);
- writtenBytes = stored.count() * DeltaFormat.BLOCK_BYTES;
+                data.addAll(stored);
+                writtenBytes = stored.count() * DeltaFormat.BLOCK_BYTES;
             }
             for (int layer = 0; layer <= files.top(); layer++) {
                 deltaBytes += Files.exists(files.delta(layer)) ? allocatedBytes(files.delta(layer)) : 0;
@@ -37,8 +37,8 @@ public record DiskUsage(long logicalBytes, long deltaBytes, long writtenBytes) {
 
     /** Returns the size of a file without its holes. */
     public static long allocatedBytes(Path path) throws IOException {
-try (NativeFile file = NativeFile.openRead(path)) {
- return file.dataBytes();
-}
-}
+        try (NativeFile file = NativeFile.openRead(path)) {
+            return file.dataBytes();
+        }
+    }
 }

@@ -24,12 +24,12 @@ public final class OverlaySealer {
 
     private final MachineDisk disk;
     private final DataChunker chunker;
- private final DirtyBlocks changed;
+    private final DirtyBlocks changed;
     private final NativeBuffer window = new NativeBuffer(WINDOW_BYTES);
 
     private OverlaySealer(MachineDisk disk, DataChunker chunker, DirtyBlocks changed) {
- this.changed = changed;
- this.disk = disk;
+        this.changed = changed;
+        this.disk = disk;
         this.chunker = chunker;
     }
 
@@ -80,14 +80,15 @@ public final class OverlaySealer {
         for (DeltaVolume.BlockRange range : wanted.ranges(from / BLOCK_BYTES, DeltaFormat.blocks(to))) {
             long end = Math.min(to, range.to() * BLOCK_BYTES);
             for (long at = Math.max(from, range.from() * BLOCK_BYTES); at < end; ) {
- long block = at / BLOCK_BYTES;
- long limit = Math.min(end, at + WINDOW_BYTES);
- int length = (int) (Math.min(limit, changed.runEnd(block, DeltaFormat.blocks(limit)) * BLOCK_BYTES) - at);
- // Writes outside the batch must not reach the store: the VM may have opted out.
- Volume source = changed.contains(block) ? disk : disk.chunks();
- source.read(at, window.address(), length);
- chunker.dense(at, window.address(), length);
- at += length;
+                long block = at / BLOCK_BYTES;
+                long limit = Math.min(end, at + WINDOW_BYTES);
+                int length =
+                        (int) (Math.min(limit, changed.runEnd(block, DeltaFormat.blocks(limit)) * BLOCK_BYTES) - at);
+                // Writes outside the batch must not reach the store: the VM may have opted out.
+                Volume source = changed.contains(block) ? disk : disk.chunks();
+                source.read(at, window.address(), length);
+                chunker.dense(at, window.address(), length);
+                at += length;
             }
         }
     }

@@ -1,13 +1,14 @@
 package dev.stardust.chunk.volume;
 
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.store.ChunkStore;
-import java.nio.file.Files;
-import java.io.IOException;
 import dev.stardust.chunk.manifest.ImageImporter;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.store.ChunkStore;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+
 /** A disk on a random image, with the steps that a node takes to deduplicate or snapshot it. */
 final class DedupDisk implements AutoCloseable {
     static final int MIB = 1 << 20;
@@ -25,7 +26,11 @@ final class DedupDisk implements AutoCloseable {
         store = ChunkStore.open(folder.resolve("segments"));
         if (Files.notExists(files().extents())) {
             Path raw = Files.write(folder.resolve("raw"), image);
-            write(files().extents(), new ImageImporter(store).importImage(raw, (done, total) -> {}).manifest());
+            write(
+                    files().extents(),
+                    new ImageImporter(store)
+                            .importImage(raw, (done, total) -> {})
+                            .manifest());
         }
         disk = open(files(), MachineDisk.Use.WRITE);
     }
@@ -58,7 +63,9 @@ final class DedupDisk implements AutoCloseable {
     }
 
     DedupBatch seal(DedupBatch batch) throws IOException {
-        write(batch.overlay(files()).extents(), OverlaySealer.seal(files(), batch, store, store).manifest());
+        write(
+                batch.overlay(files()).extents(),
+                OverlaySealer.seal(files(), batch, store, store).manifest());
         return batch;
     }
 

@@ -1,32 +1,33 @@
 package dev.stardust.chunk.volume;
 
-import org.junit.jupiter.api.AfterEach;
-import java.util.ArrayList;
-import java.util.Arrays;
-import org.junit.jupiter.api.BeforeEach;
-import java.io.BufferedReader;
-import java.nio.file.Files;
-import java.util.HexFormat;
-import java.io.IOException;
-import java.io.InputStream;
-import java.util.List;
-import java.util.concurrent.locks.LockSupport;
-import java.lang.management.ManagementFactory;
-import dev.stardust.chunk.manifest.Manifest;
-import dev.stardust.chunk.store.NativeFile;
-import java.nio.file.NoSuchFileException;
-import java.nio.file.Path;
-import java.util.Random;
-import java.nio.charset.StandardCharsets;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertArrayEquals;
-import static org.junit.jupiter.api.Assertions.assertThrows;
 import static dev.stardust.chunk.volume.DedupDisk.BYTES;
 import static dev.stardust.chunk.volume.DedupDisk.MIB;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.store.NativeFile;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStream;
+import java.lang.management.ManagementFactory;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.locks.LockSupport;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class DiskDeduplicationTest {
     private static final int SECTOR = 512;
@@ -97,7 +98,9 @@ class DiskDeduplicationTest {
                 work.disk.thaw(layer);
             }
             case 6 -> {
-                work.write(DiskRebase.nextExtents(work.files()), work.manifest(work.files().extents()));
+                work.write(
+                        DiskRebase.nextExtents(work.files()),
+                        work.manifest(work.files().extents()));
                 work.disk.grow();
             }
             default -> change(20_000);
@@ -152,7 +155,9 @@ class DiskDeduplicationTest {
         write(0, Disks.random(7, 3 * MIB));
         work.reopen();
         write(MIB, new byte[SECTOR]);
-        assertEquals(List.of(0, 2), work.disk.deduplication().select(3_600_000, BYTES).regions());
+        assertEquals(
+                List.of(0, 2),
+                work.disk.deduplication().select(3_600_000, BYTES).regions());
     }
 
     @Test
@@ -194,7 +199,9 @@ class DiskDeduplicationTest {
                 InputStream header = Files.newInputStream(file)) {
             assertArrayEquals(data, Disks.read(delta, 9L << 30, BLOCK));
             assertEquals(6L * BLOCK, stored.dataBytes());
-            assertEquals("534444454c5441560300000000100000000000800200000051000000", HexFormat.of().formatHex(header.readNBytes(28)));
+            assertEquals(
+                    "534444454c5441560300000000100000000000800200000051000000",
+                    HexFormat.of().formatHex(header.readNBytes(28)));
         }
     }
 
@@ -226,8 +233,15 @@ class DiskDeduplicationTest {
             work.close();
             List<String> command = new ArrayList<>(List.of(System.getProperty("java.home") + "/bin/java"));
             command.addAll(ManagementFactory.getRuntimeMXBean().getInputArguments());
-            command.addAll(List.of("-cp", System.getProperty("java.class.path"), Victim.class.getName(), folder.toString(), "" + next));
-            Process victim = new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
+            command.addAll(List.of(
+                    "-cp",
+                    System.getProperty("java.class.path"),
+                    Victim.class.getName(),
+                    folder.toString(),
+                    "" + next));
+            Process victim = new ProcessBuilder(command)
+                    .redirectError(ProcessBuilder.Redirect.INHERIT)
+                    .start();
             int last = next + 3;
             try (BufferedReader lines = victim.inputReader(StandardCharsets.UTF_8)) {
                 for (String line = lines.readLine(); line != null; line = lines.readLine()) {

@@ -1,6 +1,5 @@
 package dev.stardust.migration.worker;
 
-import org.junit.jupiter.api.Tag;
 import static dev.stardust.migration.worker.TestHost.LIMIT_S;
 import static dev.stardust.migration.worker.TestHost.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -26,6 +25,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 

@@ -78,9 +78,10 @@ final class UsageRoutes {
         reports.forEach(
                 (host, report) -> hosts.add(new Usage.HostSpace(host, report.chunkBytes(), report.deltaBytes())));
         if (member.chunks().remote().isPresent()) {
- warnings.add("chunks that are only in the bucket are not counted as stored, so the ratio can be too high. See 'stardust tier status'");
-}
-long logical = types.stream().mapToLong(Usage.TypeSpace::logicalBytes).sum();
+            warnings.add(
+                    "chunks that are only in the bucket are not counted as stored, so the ratio can be too high. See 'stardust tier status'");
+        }
+        long logical = types.stream().mapToLong(Usage.TypeSpace::logicalBytes).sum();
         long stored = hosts.stream()
                 .mapToLong(host -> host.chunkBytes() + host.writableBytes())
                 .sum();

@@ -1,13 +1,15 @@
 package dev.stardust.ops.member;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
 import java.nio.file.Path;
-import dev.stardust.chunk.file.SealedJson;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.Test;
-import static org.junit.jupiter.api.Assertions.assertThrows;
-import static org.junit.jupiter.api.Assertions.assertEquals;
+import org.junit.jupiter.api.io.TempDir;
+
 class IdentityUpgradeTest {
     @Test
     void thePreviousVersionRejectsADirectoryThatANodeHasUsed(@TempDir Path data) throws IOException {

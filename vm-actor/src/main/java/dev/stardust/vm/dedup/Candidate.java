@@ -38,13 +38,18 @@ record Candidate(ResolvedSpec vm, int index, boolean enabled) {
             ResolvedSpec spec = vm.spec();
             int index = 0;
             for (ResolvedSpec.Disk disk : spec.disks()) {
-                if (!disk.readOnly() ) { found.add(new Candidate(spec, index, Objects.requireNonNullElse(spec.extras().dedup(), !spec.strict())));
+                if (!disk.readOnly()) {
+                    found.add(new Candidate(
+                            spec,
+                            index,
+                            Objects.requireNonNullElse(spec.extras().dedup(), !spec.strict())));
                 }
                 index++;
             }
             for (VolumeMount mount : spec.extras().volumes()) {
                 boolean usedByOther = vm.stopped() && inUse.contains(mount.name());
-                if (!mount.readOnly() && !usedByOther) { found.add(new Candidate(spec, index, !withheld.contains(mount.name())));
+                if (!mount.readOnly() && !usedByOther) {
+                    found.add(new Candidate(spec, index, !withheld.contains(mount.name())));
                 }
                 index++;
             }

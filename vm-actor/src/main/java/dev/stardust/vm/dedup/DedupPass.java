@@ -1,7 +1,5 @@
 package dev.stardust.vm.dedup;
 
-import java.nio.file.Files;
-import java.util.function.BooleanSupplier;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.ChunkNode;
@@ -20,31 +18,33 @@ import dev.stardust.vm.volume.DiskHolds;
 import java.io.File;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 
 /** Moves one batch of a disk's writes into this host's chunk store. */
 final class DedupPass implements ChunkSink {
     /** Garbage collection and the other disks wait for a pass. */
- private static final long MAX_SECONDS = 30;
+    private static final long MAX_SECONDS = 30;
 
-private final ChunkNode chunks;
- private final long maxBytes;
+    private final ChunkNode chunks;
+    private final long maxBytes;
     private final HostDisks disks;
     private final DiskHolds.Task task;
     private final Pace pace;
- private final BooleanSupplier enabled;
+    private final BooleanSupplier enabled;
     private final File device;
     private final long leastFreeBytes;
     private final AtomicLong garbageBytes = new AtomicLong();
 
     DedupPass(ChunkNode chunks, HostDisks disks, DiskHolds.Task task, long bytesPerSecond, BooleanSupplier enabled) {
- this.enabled = enabled;
+        this.enabled = enabled;
         this.chunks = chunks;
         this.disks = disks;
         this.task = task;
         pace = new Pace(bytesPerSecond);
- maxBytes = bytesPerSecond * MAX_SECONDS;
+        maxBytes = bytesPerSecond * MAX_SECONDS;
         device = chunks.store().folder().toFile();
         // On a full disk, a pass still needs a little space to release the chunks that a guest has discarded.
         long headroom = Headroom.of(device.getTotalSpace());
@@ -72,18 +72,18 @@ private final ChunkNode chunks;
             ManifestStore.write(sealed.manifest(), cluster); // Every host reads it during garbage collection.
             cluster.sync();
             disks.publishOverlay(sealed.manifest(), root);
- OverlayFiles next = batch.overlay(files);
- try {
- task.step(() -> {
- disks.linkOverlay(next, root);
- return owner.commit(batch);
- });
- } finally {
- if (Files.exists(next.marker())) { // Also if the worker's response is late.
- previous.ifPresent(disks::releaseOverlay);
- garbageBytes.set(sealed.supersededBytes());
- }
- }
+            OverlayFiles next = batch.overlay(files);
+            try {
+                task.step(() -> {
+                    disks.linkOverlay(next, root);
+                    return owner.commit(batch);
+                });
+            } finally {
+                if (Files.exists(next.marker())) { // Also if the worker's response is late.
+                    previous.ifPresent(disks::releaseOverlay);
+                    garbageBytes.set(sealed.supersededBytes());
+                }
+            }
         }
         return true;
     }
@@ -101,9 +101,9 @@ private final ChunkNode chunks;
     @Override
     public synchronized int put(ChunkId id, ByteBuffer raw) throws IOException {
         if (!enabled.getAsBoolean()) {
- task.close();
-}
-task.check();
+            task.close();
+        }
+        task.check();
         if (device.getUsableSpace() < leastFreeBytes) {
             throw new DiskFullException(device.toPath());
         }

@@ -1,9 +1,9 @@
 package dev.stardust.vm.dedup;
 
-import dev.stardust.chunk.volume.OverlayFiles;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.MachineDisk;
+import dev.stardust.chunk.volume.OverlayFiles;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.registry.Change;
@@ -61,20 +61,19 @@ public final class Deduplicator implements AutoCloseable {
     private final Map<String, Observation> observed = new HashMap<>();
 
     private long scannedNs = System.nanoTime();
-    
 
     /** Tracks a disk by the modification time of its top layer, so that an idle disk is not opened again. */
     private static final class Observation {
         private FileTime modified;
         private long sinceNs;
         private boolean enabled;
-private boolean done;
+        private boolean done;
         private boolean failing;
 
         /** Returns for how many milliseconds the disk has been unchanged, at least. */
         long update(FileTime latest, boolean nowEnabled) {
- if (!latest.equals(modified) || enabled != nowEnabled) {
- enabled = nowEnabled;
+            if (!latest.equals(modified) || enabled != nowEnabled) {
+                enabled = nowEnabled;
                 modified = latest;
                 sinceNs = System.nanoTime();
                 done = false;
@@ -90,7 +89,8 @@ private boolean done;
         this.disks = disks;
         this.vms = vms;
         garbage = new GarbageBudget(
-                chunks.store()::epoch, chunks.store()::collectedEpoch,
+                chunks.store()::epoch,
+                chunks.store()::collectedEpoch,
                 this::requestCollection,
                 chunks.store().folder().toFile().getTotalSpace() / GARBAGE_DIVISOR);
         if (HostSystem.IS_LINUX) {
@@ -147,7 +147,7 @@ private boolean done;
     private boolean visit(Candidate disk) {
         Observation seen = observed.computeIfAbsent(disk.label(), label -> new Observation());
         try (DiskHolds.Task task = disks.holds().start(disk.directory(disks))) {
-            
+
             try {
                 boolean more = deduplicate(disk, seen, task);
                 seen.failing = false;
@@ -173,9 +173,9 @@ private boolean done;
     private boolean deduplicate(Candidate disk, Observation seen, DiskHolds.Task task) throws IOException {
         DiskLayers files = task.step(() -> disks.layers(disk.vm(), disk.index(), 0));
         if (!disk.enabled() && OverlayFiles.active(files).isEmpty()) {
- return false;
-}
-Path top = files.delta(files.top());
+            return false;
+        }
+        Path top = files.delta(files.top());
         long afterMs = ClusterSetting.DEDUP_AFTER.ms(catalog.now());
         boolean idle = seen.update(Files.getLastModifiedTime(top), disk.enabled()) >= afterMs;
         HostedVms.Vm vm = seen.done ? null : vms.find(disk.vm().name()).orElse(null);
@@ -183,8 +183,8 @@ Path top = files.delta(files.top());
             return false;
         }
         DiskOwner owner = vm.stopped() ? open(files, task) : new DiskOwner.Worker(vm.machine(), disk.serial(), afterMs);
-        DedupPass pass =
-                new DedupPass(chunks, disks, task, Long.parseLong(ClusterSetting.DEDUP_RATE.in(catalog.now())) << 20, this::isOn);
+        DedupPass pass = new DedupPass(
+                chunks, disks, task, Long.parseLong(ClusterSetting.DEDUP_RATE.in(catalog.now())) << 20, this::isOn);
         boolean postponed = garbage.isExhausted() || pass.lacksSpace();
         try {
             boolean more = pass.run(files, owner, postponed || !disk.enabled());
@@ -206,8 +206,8 @@ Path top = files.delta(files.top());
 
     @Override
     public void close() {
-        
+
         thread.shutdown(); // Cancels the running pass.
-Daemons.finish(thread, "deduplication");
+        Daemons.finish(thread, "deduplication");
     }
 }

@@ -1,13 +1,15 @@
 package dev.stardust.vm.dedup;
 
-import org.junit.jupiter.api.Test;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import org.junit.jupiter.api.Test;
+
 class GarbageBudgetTest {
     private long collection;
     private long collected;
-private int requests;
+    private int requests;
 
     @Test
     void requestsOneCollectionAndIsExhaustedUntilItCompletes() {
@@ -23,8 +25,8 @@ private int requests;
             assertTrue(budget.isExhausted());
             assertEquals(round, requests);
             collection++;
- assertTrue(budget.isExhausted());
- collected = collection;
+            assertTrue(budget.isExhausted());
+            collected = collection;
         }
     }
 }

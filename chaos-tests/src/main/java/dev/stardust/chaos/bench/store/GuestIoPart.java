@@ -1,22 +1,23 @@
 package dev.stardust.chaos.bench.store;
 
-import java.nio.file.Files;
-import java.util.UUID;
-import java.util.ArrayList;
-import java.util.HashMap;
-import java.io.IOException;
-import java.util.LinkedHashMap;
-import java.util.List;
-import dev.stardust.ops.demo.LocalCluster;
-import java.util.Locale;
-import java.util.Map;
-import java.nio.file.Path;
+import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
-import java.util.stream.Stream;
 import dev.stardust.chaos.report.Summary;
-import dev.stardust.chaos.Teardown;
+import dev.stardust.ops.demo.LocalCluster;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+
 /** Compares a Linux guest's disk throughput with and without background work on its disk, or encryption. */
 record GuestIoPart(Path folder, int rounds) {
     private static final String VM = "io";
@@ -30,12 +31,19 @@ record GuestIoPart(Path folder, int rounds) {
     private static final int BACKLOG_MIB = 256;
 
     private static final List<Load> LOADS = List.of(
-            new Load("write, 1 MiB", 512, "for i in 1 2 3 4 5 6 7 8; do dd if=/dev/zero of=/hot bs=1M count=64 oflag=direct conv=notrunc,fsync; done"),
-            new Load("read, 1 MiB", 512, "for i in 1 2 3 4 5 6 7 8; do dd if=/hot of=/dev/null bs=1M iflag=direct; done"),
+            new Load(
+                    "write, 1 MiB",
+                    512,
+                    "for i in 1 2 3 4 5 6 7 8; do dd if=/dev/zero of=/hot bs=1M count=64 oflag=direct conv=notrunc,fsync; done"),
+            new Load(
+                    "read, 1 MiB",
+                    512,
+                    "for i in 1 2 3 4 5 6 7 8; do dd if=/hot of=/dev/null bs=1M iflag=direct; done"),
             new Load("write, 4 KiB", 16, "dd if=/dev/zero of=/hot bs=4k count=4096 oflag=direct conv=notrunc,fsync"),
             new Load("read, 4 KiB", 16, "dd if=/hot of=/dev/null bs=4k count=4096 iflag=direct"));
 
-    private static final Load READ_BACKLOG = new Load("", BACKLOG_MIB, "dd if=/backlog of=/dev/null bs=1M iflag=direct");
+    private static final Load READ_BACKLOG =
+            new Load("", BACKLOG_MIB, "dd if=/backlog of=/dev/null bs=1M iflag=direct");
 
     private record Load(String name, int mib, String script) {
         double mibPerSecond(GuestNode node) {
@@ -51,7 +59,8 @@ record GuestIoPart(Path folder, int rounds) {
 
         void measure(String condition, GuestNode node, List<Load> loads) {
             Map<Load, List<Double>> column = samples.computeIfAbsent(condition, name -> new HashMap<>());
-            loads.forEach(load -> column.computeIfAbsent(load, each -> new ArrayList<>()).add(load.mibPerSecond(node)));
+            loads.forEach(load ->
+                    column.computeIfAbsent(load, each -> new ArrayList<>()).add(load.mibPerSecond(node)));
         }
 
         double median(String condition, Load load) {
@@ -59,11 +68,13 @@ record GuestIoPart(Path folder, int rounds) {
         }
 
         ReportTable table() {
-            ReportTable table = new ReportTable(Stream.concat(Stream.of("MiB/s"), samples.keySet().stream()).toArray(String[]::new));
+            ReportTable table = new ReportTable(
+                    Stream.concat(Stream.of("MiB/s"), samples.keySet().stream()).toArray(String[]::new));
             for (Load load : LOADS) {
                 Stream<String> cells = samples.keySet().stream()
                         .map(condition -> median(condition, load))
-                        .map(rate -> String.format(Locale.ROOT, "%.1f (%.0f %%)", rate, 100 * rate / median(PLAIN, load)));
+                        .map(rate ->
+                                String.format(Locale.ROOT, "%.1f (%.0f %%)", rate, 100 * rate / median(PLAIN, load)));
                 table.row(Stream.concat(Stream.of(load.name()), cells).toArray(String[]::new));
             }
             return table;
@@ -88,8 +99,15 @@ record GuestIoPart(Path folder, int rounds) {
                     "Direct I/O of a Linux guest on %s, as medians of %d rounds. During *deduplicating*, the node converted"
                             + " older random data of the same disk at %.0f MiB/s. The guest read that data at %.0f MiB/s"
                             + " before, and at %.0f MiB/s afterwards.",
-                    node.cluster().client(node.member()).get("/vms/" + VM).path("hypervisor").asText(),
-                    rounds, Summary.of(rates).median(), backlog.median("before", READ_BACKLOG), backlog.median("after", READ_BACKLOG)));
+                    node.cluster()
+                            .client(node.member())
+                            .get("/vms/" + VM)
+                            .path("hypervisor")
+                            .asText(),
+                    rounds,
+                    Summary.of(rates).median(),
+                    backlog.median("before", READ_BACKLOG),
+                    backlog.median("after", READ_BACKLOG)));
             report.add(results.table());
         }
     }
@@ -97,8 +115,11 @@ record GuestIoPart(Path folder, int rounds) {
     /** Alternates between guests on a plain and on an encrypted node, so that both see the same load of the host. */
     void addEncryptedTo(Report report) throws IOException {
         try (Teardown teardown = new Teardown()) {
-            Path master = Files.writeString(folder.resolve("master"), UUID.randomUUID().toString());
-            Files.writeString(Files.createDirectories(folder.resolve("e/node-1")).resolve("node.yaml"), "master-key-file: " + master);
+            Path master = Files.writeString(
+                    folder.resolve("master"), UUID.randomUUID().toString());
+            Files.writeString(
+                    Files.createDirectories(folder.resolve("e/node-1")).resolve("node.yaml"),
+                    "master-key-file: " + master);
             GuestNode plain = GuestNode.start(Files.createDirectory(folder.resolve("p")), teardown);
             GuestNode encrypted = GuestNode.start(folder.resolve("e"), teardown);
             encrypted.cli("cluster export-key " + folder.resolve("recovery"));
@@ -116,7 +137,8 @@ record GuestIoPart(Path folder, int rounds) {
                     results.measure("encrypted", encrypted, List.of(load));
                 }
             }
-            report.add("Direct I/O of a Linux guest, with its writable layer in the host's page cache, as medians of " + rounds + " rounds.");
+            report.add("Direct I/O of a Linux guest, with its writable layer in the host's page cache, as medians of "
+                    + rounds + " rounds.");
             report.add(results.table());
         }
     }

@@ -1,18 +1,19 @@
 package dev.stardust.chaos.bench.store;
 
-import java.util.List;
-import java.io.IOException;
+import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.bench.InProcessCli;
 import dev.stardust.ops.demo.LocalCluster;
+import java.io.IOException;
 import java.nio.file.Path;
-import dev.stardust.chaos.Teardown;
+import java.util.List;
+
 /** A cluster of one node that runs Linux guests for a benchmark. */
 record GuestNode(LocalCluster cluster, LocalCluster.Member member) {
     static final int TIMEOUT_MS = 300_000;
 
     static GuestNode start(Path folder, Teardown teardown) throws IOException {
         // Stopped VMs keep their memory reservations.
- LocalCluster cluster = teardown.add(new LocalCluster(folder, List.of("--memory-mib", "1000000")));
+        LocalCluster cluster = teardown.add(new LocalCluster(folder, List.of("--memory-mib", "1000000")));
         GuestNode node = new GuestNode(cluster, cluster.add(1, LocalCluster.freePortBase(1)));
         cluster.form(TIMEOUT_MS);
         return node;

@@ -1,19 +1,20 @@
 package dev.stardust.chaos.bench.store;
 
+import dev.stardust.chaos.Teardown;
+import dev.stardust.chaos.report.Report;
+import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chunk.store.ChunkMissingException;
 import dev.stardust.chunk.volume.DiskUsage;
-import java.nio.file.Files;
 import dev.stardust.vm.start.HostDisks;
 import java.io.IOException;
-import java.util.stream.IntStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.nio.file.Path;
-import dev.stardust.chaos.report.Report;
-import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.chaos.Teardown;
+import java.util.stream.IntStream;
+
 /** Measures the space that each VM of a Debian image takes in addition to its guest's writes. */
 record MetadataPart(Path folder, int vms) {
     private static final List<String> DIRECTORIES = List.of("vms", "records", "segments");
@@ -23,7 +24,8 @@ record MetadataPart(Path folder, int vms) {
     void addTo(Report report) throws IOException {
         try (Teardown teardown = new Teardown()) {
             GuestNode node = GuestNode.start(folder, teardown);
-            node.cli("cluster set dedup off"); // Keeps the guests' writes out of the store, so that they can be subtracted.
+            node.cli("cluster set dedup off"); // Keeps the guests' writes out of the store, so that they can be
+            // subtracted.
             node.cli("image build debian");
             node.cli("run --name first debian true");
             node.cli("prune"); // Waits for the cached boot.
@@ -46,7 +48,10 @@ record MetadataPart(Path folder, int vms) {
     }
 
     private static void row(ReportTable table, String name, double kb) {
-        table.row(name, String.format(Locale.ROOT, "%.1f", kb), String.format(Locale.ROOT, "%,.0f", kb * EXTRAPOLATED_VMS / KB));
+        table.row(
+                name,
+                String.format(Locale.ROOT, "%.1f", kb),
+                String.format(Locale.ROOT, "%,.0f", kb * EXTRAPOLATED_VMS / KB));
     }
 
     private Map<String, Long> measure(GuestNode node) throws IOException {

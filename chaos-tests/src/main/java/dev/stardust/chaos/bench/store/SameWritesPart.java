@@ -1,12 +1,13 @@
 package dev.stardust.chaos.bench.store;
 
-import java.nio.file.Files;
-import java.io.IOException;
-import java.util.Locale;
-import java.nio.file.Path;
-import java.util.Random;
-import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.Teardown;
+import dev.stardust.chaos.report.Report;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Locale;
+import java.util.Random;
+
 /** Measures the space that Linux VMs take after each has written the same random data. */
 final class SameWritesPart {
     private static final int VMS = 20;
@@ -28,7 +29,11 @@ final class SameWritesPart {
             node.cli("prune");
             long empty = node.bytes("vms", "segments");
             for (int i = 0; i < VMS; i++) {
-                write(node, folder, "vm-" + i, "dd if=/dev/vdb of=/data bs=1000000 count=" + BYTES / 1_000_000 + " conv=swab,fsync");
+                write(
+                        node,
+                        folder,
+                        "vm-" + i,
+                        "dd if=/dev/vdb of=/data bs=1000000 count=" + BYTES / 1_000_000 + " conv=swab,fsync");
             }
             long before = node.bytes("vms", "segments") - empty;
             long startNs = System.nanoTime();
@@ -42,7 +47,12 @@ final class SameWritesPart {
                     "%d Linux VMs each wrote the same %.0f MB of random data to their root file systems and stopped. That took"
                             + " %,.0f MB on the host, and %.1f MB after background deduplication: %.2f times the data."
                             + " Deduplication took %.0f s at the default rate.",
-                    VMS, BYTES / MB, before / MB, after / MB, (double) after / BYTES, seconds));
+                    VMS,
+                    BYTES / MB,
+                    before / MB,
+                    after / MB,
+                    (double) after / BYTES,
+                    seconds));
             report.add("```\n$ stardust df\n" + node.cli("df") + "```");
         }
     }

@@ -1,29 +1,29 @@
 package dev.stardust.chaos.bench.store;
 
-import java.nio.ByteBuffer;
+import com.sun.management.OperatingSystemMXBean;
+import dev.stardust.chaos.report.Report;
+import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.chunk.store.Marking;
 import dev.stardust.chunk.volume.DedupBatch;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.ExtentMap;
-import java.nio.file.Files;
+import dev.stardust.chunk.volume.MachineDisk;
+import dev.stardust.chunk.volume.OverlaySealer;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
+import java.lang.ref.Reference;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Locale;
-import dev.stardust.chunk.volume.MachineDisk;
-import java.lang.management.ManagementFactory;
-import dev.stardust.chunk.manifest.Manifest;
-import dev.stardust.chunk.manifest.ManifestStore;
 import java.util.Map;
-import dev.stardust.chunk.store.Marking;
-import dev.stardust.chunk.chunk.NativeBuffer;
-import dev.stardust.chunk.volume.OverlaySealer;
-import java.nio.file.Path;
-import java.lang.ref.Reference;
-import dev.stardust.chaos.report.Report;
-import dev.stardust.chaos.report.ReportTable;
 import java.util.SplittableRandom;
-import com.sun.management.OperatingSystemMXBean;
 
 /** Measures how the time and memory of the store grow with ten times the chunks. */
 final class ScalePart {
@@ -49,7 +49,8 @@ final class ScalePart {
         report.add("An image of compressible 4 KiB chunks, and a disk on it with 1 MiB of random writes for every 1,000"
                 + " chunks. Times are CPU times of the whole process.");
         ReportTable table = new ReportTable("", "100,000 chunks", "1,000,000 chunks", "factor");
-        small.forEach((name, value) -> table.row(name, number(value), number(large.get(name)), number(large.get(name) / value)));
+        small.forEach((name, value) ->
+                table.row(name, number(value), number(large.get(name)), number(large.get(name) / value)));
         report.add(table);
     }
 
@@ -127,8 +128,11 @@ final class ScalePart {
             lapNs = cpuNs();
             ChunkId root = null;
             DedupBatch batch;
-            while (!(batch = disk.deduplication().select(0, Long.MAX_VALUE)).regions().isEmpty()) {
-                Manifest overlay = OverlaySealer.seal(files, batch, store, store).manifest();
+            while (!(batch = disk.deduplication().select(0, Long.MAX_VALUE))
+                    .regions()
+                    .isEmpty()) {
+                Manifest overlay =
+                        OverlaySealer.seal(files, batch, store, store).manifest();
                 root = ManifestStore.write(overlay, store);
                 store.sync();
                 ExtentMap.write(batch.overlay(files).extents(), overlay, root, store);

@@ -81,7 +81,11 @@ public final class StoreCommand implements Callable<Integer> {
                     "Build N Debian images with different packages in the part 'mixed', at most 100 (default: 100).")
     private int bases;
 
-    @Option(names = "--vms", paramLabel = "N", defaultValue = "200", description = "Run N VMs in the part 'metadata' (default: 200).")
+    @Option(
+            names = "--vms",
+            paramLabel = "N",
+            defaultValue = "200",
+            description = "Run N VMs in the part 'metadata' (default: 200).")
     private int vms;
 
     /** A part of the benchmark, which adds its results to the report. */
@@ -112,14 +116,17 @@ public final class StoreCommand implements Callable<Integer> {
         all.put("guest-io", (folder, report) -> new GuestIoPart(folder, rounds).addTo(report));
         all.put("scale", ScalePart::run);
         all.put("mixed", (folder, report) -> new MixedPart(folder, cache(), bases).addTo(report));
-        all.put("pull", (folder, report) -> new PullPart(folder, rounds).addTo(report, new BenchImages(cache()).minbase()));
+        all.put("pull", (folder, report) -> new PullPart(folder, rounds)
+                .addTo(report, new BenchImages(cache()).minbase()));
         all.put("backup", (folder, report) -> new BackupPart(folder, images(), rounds).addTo(report));
         all.put("cold-bucket", (folder, report) -> new ColdBucketPart(folder, images().get(1)).addTo(report));
         all.put("tools", this::compareTools);
-        all.put("encrypted-import", (folder, report) -> new StoreRounds(images(), folder, System.err).run(List.of(new ResidentTool(true), ShellTool.borg("borg zstd,3, encrypted", "repokey")), rounds).addTo(report));
-all.put("encrypted-io", (folder, report) -> new GuestIoPart(folder, rounds).addEncryptedTo(report));
-all.put("encrypted-layer", (folder, report) -> new EncryptedLayerPart(folder, rounds).addTo(report));
-all.put("tools", this::compareTools);
+        all.put("encrypted-import", (folder, report) -> new StoreRounds(images(), folder, System.err)
+                .run(List.of(new ResidentTool(true), ShellTool.borg("borg zstd,3, encrypted", "repokey")), rounds)
+                .addTo(report));
+        all.put("encrypted-io", (folder, report) -> new GuestIoPart(folder, rounds).addEncryptedTo(report));
+        all.put("encrypted-layer", (folder, report) -> new EncryptedLayerPart(folder, rounds).addTo(report));
+        all.put("tools", this::compareTools);
         return all;
     }
 

@@ -1,28 +1,29 @@
 package dev.stardust.chaos.lab.cases;
 
+import dev.stardust.chaos.lab.LabContext;
+import dev.stardust.chaos.lab.LabGuest;
+import dev.stardust.chaos.lab.LinuxCase;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.volume.DedupBatch;
 import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.DiskLayers;
-import dev.stardust.vm.disk.DiskOpener;
 import dev.stardust.chunk.volume.DiskUsage;
 import dev.stardust.chunk.volume.ExtentMap;
-import java.nio.file.Files;
-import java.io.IOException;
-import dev.stardust.chaos.lab.LabContext;
-import dev.stardust.chaos.lab.LabGuest;
-import dev.stardust.chaos.lab.LinuxCase;
-import java.util.List;
 import dev.stardust.chunk.volume.MachineDisk;
-import dev.stardust.hypervisor.machine.MachineSpec;
-import dev.stardust.chunk.manifest.Manifest;
-import dev.stardust.chunk.manifest.ManifestStore;
-import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.volume.OverlaySealer;
-import java.nio.file.Path;
-import java.lang.ref.Reference;
+import dev.stardust.hypervisor.machine.MachineSpec;
+import dev.stardust.vm.disk.DiskOpener;
 import dev.stardust.vm.disk.VolumeBlockBackend;
+import java.io.IOException;
+import java.lang.ref.Reference;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+
 /** Deduplicates the writes of a running Linux guest. Its discards must then free both chunks and newer writes. */
 final class DiscardCase implements LinuxCase {
     private static final int MIB = 1 << 20;
@@ -56,7 +57,8 @@ final class DiscardCase implements LinuxCase {
             map(files.extents(), Manifest.builder(16L * MIB).build(), store);
             VolumeBlockBackend backend = opener.open(files.extents(), files.delta(), false);
             MachineDisk disk = (MachineDisk) backend.volume();
-            LabGuest guest = lab.start(LinuxGuest.spec(lab, "linux").withDisks(List.of(new MachineSpec.Disk("data", false))), backend);
+            LabGuest guest = lab.start(
+                    LinuxGuest.spec(lab, "linux").withDisks(List.of(new MachineSpec.Disk("data", false))), backend);
             String sum = guest.awaitLine("written: ").split(" ")[1];
             LabContext.check(deduplicate(disk, files, store) == 2L * MIB, "the guest's writes are not in chunks");
             NativeBuffer signal = new NativeBuffer(DeltaVolume.BLOCK_BYTES);

@@ -18,7 +18,7 @@ public final class LinuxCases {
             new ConsolesCase(),
             new DevicesCase(),
             new DiscardCase(),
-new RootCase(),
+            new RootCase(),
             new AgentCase(),
             new SaveRestoreCase(),
             new PersistentMemoryCase(),
