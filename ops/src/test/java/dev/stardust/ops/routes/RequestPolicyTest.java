@@ -1,5 +1,6 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.ops.resource.Encryption;
 import dev.stardust.ops.resource.Distribution;
 import dev.stardust.ops.resource.Buckets;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -42,6 +43,7 @@ class RequestPolicyTest {
                 Bundles.class,
                 Checks.class,
                 Clusters.class,
+            Encryption.class,
                 Deployments.class,
                 Distribution.class,
                 Guests.class,
