@@ -91,9 +91,11 @@ final class ScalePart {
     private static long manifestHeap(ChunkId root, ChunkStore store) throws IOException {
         long before = liveHeap();
         Manifest manifest = ManifestStore.read(root, store);
-        long bytes = liveHeap() - before;
-        Reference.reachabilityFence(manifest);
-        return bytes;
+        try {
+            return liveHeap() - before;
+        } finally {
+            Reference.reachabilityFence(manifest);
+        }
     }
 
     private static long liveHeap() {
@@ -121,22 +123,24 @@ final class ScalePart {
             for (long i = 0; i < chunks / CHUNKS_PER_WRITTEN_MIB; i++) {
                 random.nextBytes(bytes);
                 data.buffer().put(0, bytes);
-                disk.write(i * MIB, data.address(), MIB);
+                try {
+                    disk.write(i * MIB, data.address(), MIB);
+                } finally {
+                    Reference.reachabilityFence(data);
+                }
             }
-            Reference.reachabilityFence(data);
             disk.flush();
             lapNs = cpuNs();
             ChunkId root = null;
-            DedupBatch batch;
-            while (!(batch = disk.deduplication().select(0, Long.MAX_VALUE))
-                    .regions()
-                    .isEmpty()) {
+            DedupBatch batch = disk.deduplication().select(0, Long.MAX_VALUE);
+            while (!batch.regions().isEmpty()) {
                 Manifest overlay =
                         OverlaySealer.seal(files, batch, store, store).manifest();
                 root = ManifestStore.write(overlay, store);
                 store.sync();
                 ExtentMap.write(batch.overlay(files).extents(), overlay, root, store);
                 disk.deduplication().commit(batch.id());
+                batch = disk.deduplication().select(0, Long.MAX_VALUE);
             }
             lap("deduplicate the writes");
             return root;

@@ -63,8 +63,11 @@ final class DiscardCase implements LinuxCase {
             LabContext.check(deduplicate(disk, files, store) == 2L * MIB, "the guest's writes are not in chunks");
             NativeBuffer signal = new NativeBuffer(DeltaVolume.BLOCK_BYTES);
             signal.buffer().put(0, (byte) 'g');
-            disk.writeBlock(0, signal.address());
-            Reference.reachabilityFence(signal);
+            try {
+                disk.writeBlock(0, signal.address());
+            } finally {
+                Reference.reachabilityFence(signal);
+            }
             LabContext.check(guest.awaitLine("read: ").contains(sum), "the guest reads other data than it wrote");
             guest.awaitLine("discarded");
             guest.awaitEnd();
