@@ -66,8 +66,8 @@ public final class S3Server implements AutoCloseable {
             TempFolder folder = TempFolder.create(Path.of(System.getProperty("java.io.tmpdir")), "s3-");
             S3Server server = new S3Server(folder.path(), "-XX:TieredStopAtLevel=1");
             Teardown teardown = new Teardown();
-            teardown.add(folder::close);
-            teardown.add(server::close);
+            teardown.add(folder);
+            teardown.add(server);
             shared = server;
         }
         return shared;

@@ -189,7 +189,7 @@ return ""; } catch (IOException e) { return e.getMessage();
 
     /** Reads chunks back, and returns those that another node could not read from any but the excluded packs. */
     Set<ChunkId> unverifiable(Collection<ChunkId> ids, Set<String> excluded) throws IOException {
-        for (String pack : unconfirmed) {
+        for (String pack : List.copyOf(unconfirmed)) {
             String problem = readIndex(pack, locations -> {});
             if (problem.isEmpty()) {
                 unconfirmed.remove(pack);
