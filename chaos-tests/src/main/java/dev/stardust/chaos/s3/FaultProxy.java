@@ -1,22 +1,23 @@
 package dev.stardust.chaos.s3;
 
-import java.util.concurrent.atomic.AtomicLong;
 import java.io.BufferedInputStream;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.io.EOFException;
-import java.util.function.Function;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.io.InputStream;
-import java.util.List;
-import java.util.concurrent.locks.LockSupport;
-import java.util.regex.Matcher;
 import java.io.OutputStream;
-import java.util.regex.Pattern;
-import java.util.Queue;
+import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
 /**
  * Forwards HTTP requests to a server on loopback, and injects faults. Signed headers are forwarded unchanged. Each
  * connection carries one request, whose body must have a Content-Length.

@@ -1,20 +1,21 @@
 package dev.stardust.chaos.s3;
 
-import java.util.ArrayList;
 import dev.stardust.chaos.External;
-import java.nio.file.Files;
+import dev.stardust.chaos.Teardown;
+import dev.stardust.chaos.lab.LabCache;
+import dev.stardust.chaos.lab.TempFolder;
+import dev.stardust.ops.local.FreePorts;
 import java.io.IOException;
 import java.net.InetAddress;
-import dev.stardust.chaos.lab.LabCache;
-import java.util.List;
-import java.util.concurrent.locks.LockSupport;
-import java.util.Map;
-import java.nio.file.Path;
 import java.net.Socket;
-import dev.stardust.chaos.Teardown;
-import dev.stardust.chaos.lab.TempFolder;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import dev.stardust.ops.local.FreePorts;
+import java.util.concurrent.locks.LockSupport;
+
 /** Runs S3Proxy on loopback, in its own process, with one bucket. The first use downloads it with Maven. */
 public final class S3Server implements AutoCloseable {
     public static final String BUCKET = "stardust";
@@ -51,7 +52,10 @@ public final class S3Server implements AutoCloseable {
         command.addAll(List.of(javaOptions));
         command.addAll(List.of("-jar", jar().toString(), "--properties", properties.toString()));
         Path log = directory.resolve("s3proxy.log");
-        process = new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(log.toFile()).start();
+        process = new ProcessBuilder(command)
+                .redirectErrorStream(true)
+                .redirectOutput(log.toFile())
+                .start();
         for (long start = System.nanoTime(); !isListening(); LockSupport.parkNanos(50_000_000)) {
             if (System.nanoTime() - start > START_TIMEOUT_NS) {
                 close();
@@ -75,11 +79,18 @@ public final class S3Server implements AutoCloseable {
 
     private static Path jar() throws IOException {
         return LabCache.ofUser()
-                .get("s3proxy-" + VERSION, folder -> External.run(DOWNLOAD_TIMEOUT_S, List.of(
-                        "mvn", "-B", "-q", "-N",
-                        "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy",
-                        "-Dartifact=org.gaul:s3proxy:" + VERSION + ":jar:jar-with-dependencies",
-                        "-DoutputDirectory=" + folder)))
+                .get(
+                        "s3proxy-" + VERSION,
+                        folder -> External.run(
+                                DOWNLOAD_TIMEOUT_S,
+                                List.of(
+                                        "mvn",
+                                        "-B",
+                                        "-q",
+                                        "-N",
+                                        "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy",
+                                        "-Dartifact=org.gaul:s3proxy:" + VERSION + ":jar:jar-with-dependencies",
+                                        "-DoutputDirectory=" + folder)))
                 .resolve("s3proxy-" + VERSION + "-jar-with-dependencies.jar");
     }
 
@@ -118,7 +129,9 @@ public final class S3Server implements AutoCloseable {
     public static void authorize(Path data) throws IOException {
         Files.write(
                 Files.createDirectories(data).resolve("s3-credentials"),
-                CREDENTIALS.entrySet().stream().map(pair -> pair.getKey() + "=" + pair.getValue()).toList());
+                CREDENTIALS.entrySet().stream()
+                        .map(pair -> pair.getKey() + "=" + pair.getValue())
+                        .toList());
     }
 
     @Override

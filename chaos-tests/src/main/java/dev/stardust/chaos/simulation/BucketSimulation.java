@@ -1,36 +1,37 @@
 package dev.stardust.chaos.simulation;
 
-import java.util.ArrayDeque;
-import java.util.concurrent.atomic.AtomicInteger;
-import dev.stardust.chunk.s3.BackupStore;
 import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.StoredChunk;
+import dev.stardust.chunk.crypto.DataKey;
+import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.s3.BackupStore;
 import dev.stardust.chunk.s3.BucketBackup;
 import dev.stardust.chunk.s3.BucketCollection;
 import dev.stardust.chunk.s3.BucketUrl;
-import java.nio.ByteBuffer;
-import dev.stardust.chunk.chunk.ChunkId;
-import java.util.Collection;
 import dev.stardust.chunk.s3.CollectionFence;
-import dev.stardust.chunk.crypto.DataKey;
-import java.util.Deque;
-import java.io.IOException;
-import java.time.Instant;
-import java.util.stream.IntStream;
-import java.util.List;
-import java.util.stream.LongStream;
-import java.util.NavigableMap;
-import java.util.Optional;
 import dev.stardust.chunk.s3.PackRepository;
 import dev.stardust.chunk.s3.PackWriter;
+import dev.stardust.ops.resource.Uploads.State;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.Collection;
+import java.util.Deque;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.NavigableSet;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
-import dev.stardust.ops.resource.Uploads.State;
-import dev.stardust.chunk.chunk.StoredChunk;
-import java.util.function.Supplier;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.NavigableSet;
-import dev.stardust.chunk.manifest.Progress;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+
 /**
  * Runs the real eviction, backup and garbage collection of a bucket against each other, with restarts, failed and late
  * requests, wrong bytes, an expiring fence and a switch to encryption. After each step, every referenced chunk must be
@@ -94,7 +95,8 @@ public final class BucketSimulation {
         BucketSimulation run = new BucketSimulation(seed, flaw);
         run.time.run(List.of(
                 run.process(100, run.holding(repository -> run.importChunk())),
-                run.process(150, repository -> run.referenced.remove(run.anyChunk().id())),
+                run.process(
+                        150, repository -> run.referenced.remove(run.anyChunk().id())),
                 run.process(1_500, run::upload),
                 run.process(200, run.holding(run::evict)),
                 run.process(2_000, run.holding(run::backUp)),
@@ -107,7 +109,10 @@ public final class BucketSimulation {
 
     /** Returns the first run that detects a flaw. */
     public static Optional<Result> detect(Flaw flaw) {
-        return LongStream.rangeClosed(1, 3_000).mapToObj(seed -> run(seed, flaw)).filter(run -> !run.breach().isEmpty()).findFirst();
+        return LongStream.rangeClosed(1, 3_000)
+                .mapToObj(seed -> run(seed, flaw))
+                .filter(run -> !run.breach().isEmpty())
+                .findFirst();
     }
 
     private Runnable process(int interval, Work work) {

@@ -1,12 +1,13 @@
 package dev.stardust.chaos.simulation;
 
-import java.util.Comparator;
 import dev.stardust.cluster.protocol.Daemons;
+import java.util.Comparator;
 import java.util.List;
 import java.util.PriorityQueue;
 import java.util.Queue;
 import java.util.Random;
 import java.util.concurrent.Semaphore;
+
 /** Runs blocking code as simulated processes: one at a time, in an order that depends only on the random source. */
 final class Interleaving {
     private static final int LONG_PAUSE_ONE_IN = 12;
@@ -30,7 +31,8 @@ final class Interleaving {
     void run(List<Runnable> processes) {
         for (Runnable process : processes) {
             Semaphore turn = schedule(0);
-            Daemons.named("simulated-process").newThread(() -> {
+            Daemons.named("simulated-process")
+                    .newThread(() -> {
                         turn.acquireUninterruptibly();
                         try {
                             process.run();

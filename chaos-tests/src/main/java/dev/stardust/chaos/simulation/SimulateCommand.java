@@ -78,7 +78,8 @@ public final class SimulateCommand implements Callable<Integer> {
                 .parallel()
                 .mapToObj(seed -> BucketSimulation.run(seed, BucketSimulation.Flaw.NONE))
                 .toList();
-        List<BucketSimulation.Result> broken = runs.stream().filter(run -> !run.breach().isEmpty()).toList();
+        List<BucketSimulation.Result> broken =
+                runs.stream().filter(run -> !run.breach().isEmpty()).toList();
         broken.forEach(run -> System.out.println("bucket seed " + run.seed() + ": " + run.breach()));
         System.out.printf(
                 Locale.ROOT,
@@ -92,7 +93,8 @@ public final class SimulateCommand implements Callable<Integer> {
         for (BucketSimulation.Flaw flaw : EnumSet.complementOf(EnumSet.of(BucketSimulation.Flaw.NONE))) {
             Optional<BucketSimulation.Result> shown = BucketSimulation.detect(flaw);
             found &= shown.isPresent();
-            System.out.println("injected bug " + flaw + ": " + shown.map(run -> "detected with seed " + run.seed()).orElse("NOT FOUND"));
+            System.out.println("injected bug " + flaw + ": "
+                    + shown.map(run -> "detected with seed " + run.seed()).orElse("NOT FOUND"));
         }
         return broken.isEmpty() && found;
     }

@@ -1,15 +1,15 @@
 package dev.stardust.chaos.simulation;
 
-import java.util.ArrayList;
-import java.util.Arrays;
+import dev.stardust.chunk.s3.Bucket;
 import dev.stardust.chunk.s3.BucketUrl;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.function.Supplier;
-import dev.stardust.chunk.s3.Bucket;
 
 /** A bucket in memory. Its listings have one object per page, so they are not atomic. */
 record SimulatedBucket(NavigableMap<String, byte[]> objects, Network network) implements Bucket {
@@ -39,7 +39,8 @@ record SimulatedBucket(NavigableMap<String, byte[]> objects, Network network) im
     @Override
     public Optional<byte[]> get(String key, long offset, int length) throws IOException {
         return network.send(() -> Optional.ofNullable(objects.get(key)))
-                .map(all -> network.carry(Arrays.copyOfRange(all, (int) offset, (int) Math.min(all.length, offset + length)), false));
+                .map(all -> network.carry(
+                        Arrays.copyOfRange(all, (int) offset, (int) Math.min(all.length, offset + length)), false));
     }
 
     @Override
@@ -52,7 +53,8 @@ record SimulatedBucket(NavigableMap<String, byte[]> objects, Network network) im
     public List<Item> list(String prefix) throws IOException {
         List<Item> items = new ArrayList<>();
         while (true) {
-            String after = items.isEmpty() ? prefix : items.get(items.size() - 1).key();
+            String after =
+                    items.isEmpty() ? prefix : items.get(items.size() - 1).key();
             Map.Entry<String, byte[]> next = network.send(() -> objects.higherEntry(after));
             if (next == null || !next.getKey().startsWith(prefix)) {
                 return items;

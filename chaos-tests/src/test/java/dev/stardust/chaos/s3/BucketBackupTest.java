@@ -1,26 +1,28 @@
 package dev.stardust.chaos.s3;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import org.junit.jupiter.api.io.CleanupMode;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.stardust.chaos.Cli;
-import java.nio.file.Files;
-import java.util.List;
+import dev.stardust.chaos.s3.FaultProxy.Fault;
 import dev.stardust.ops.demo.LocalCluster;
-import java.util.Map;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import java.util.UUID;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import dev.stardust.chaos.s3.FaultProxy.Fault;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Backs up real clusters to S3Proxy, kills all their hosts, and restores them into new clusters. */
 @Timeout(600)
 class BucketBackupTest {
-    private static final String DEPLOYMENT = "{name: shop, vms: [{name: web, memory: 32MiB, image: kept, args: rate_mibs=0}]}";
+    private static final String DEPLOYMENT =
+            "{name: shop, vms: [{name: web, memory: 32MiB, image: kept, args: rate_mibs=0}]}";
 
     private final String prefix = UUID.randomUUID().toString();
 
@@ -44,7 +46,9 @@ class BucketBackupTest {
             old.out("volume export data " + directory.resolve("before"));
             old.out("cluster backup --to " + url);
             assertTrue(old.out("cluster backup --to " + url).contains(" 0 B uploaded"));
-            assertEquals(1, old.out("cluster backups rm --keep-last 1 " + url).lines().count());
+            assertEquals(
+                    1,
+                    old.out("cluster backups rm --keep-last 1 " + url).lines().count());
             old.operator.type("cluster restore --yes --from " + url).refused(4, "images/kept");
             old.out("image rm removed");
             long before = BucketCluster.storedMib(prefix);
@@ -53,7 +57,9 @@ class BucketBackupTest {
         }
         List<Path> objects = BucketCluster.objects(prefix);
         try (BucketCluster fresh = new BucketCluster(directory.resolve("new"), 1)) {
-            fresh.operator.type("cluster restore --from " + S3Server.shared().url("empty")).refused(3, "has no backups");
+            fresh.operator
+                    .type("cluster restore --from " + S3Server.shared().url("empty"))
+                    .refused(3, "has no backups");
             fresh.out("cluster restore --yes --from " + url);
             fresh.assertReads("web", "kept", 2);
             assertTrue(fresh.out("cluster buckets ls").contains("restoring"));
@@ -83,14 +89,17 @@ class BucketBackupTest {
         try (FaultProxy proxy = new FaultProxy(S3Server.shared().port())) {
             String url = S3Server.url(prefix, proxy);
             try (BucketCluster old = new BucketCluster(directory.resolve("old"), 1)) {
-                Cli.of(old.nodes, old.operator.at()).runLong("image", "build", "busybox").ok();
+                Cli.of(old.nodes, old.operator.at())
+                        .runLong("image", "build", "busybox")
+                        .ok();
                 old.importImage("cold", 8);
                 old.startReader("idle", "cold");
                 old.out("kill idle");
                 old.operator.with("deploy", file).ok();
                 proxy.inject(request -> request.matches("PUT .*/backups/.*") ? Fault.STALL : Fault.NONE);
                 old.nodes.client(old.operator.at()).post("/cluster/backups", Map.of("url", url));
-                BucketCluster.await("the packs are uploaded", () -> proxy.requests().stream().anyMatch(request -> request.matches("PUT .*/backups/.*")));
+                BucketCluster.await("the packs are uploaded", () -> proxy.requests().stream()
+                        .anyMatch(request -> request.matches("PUT .*/backups/.*")));
                 LocalCluster.killNode(old.operator.at());
                 proxy.inject(Fault.DOWN);
                 old.restart(old.operator.at());
@@ -103,7 +112,8 @@ class BucketBackupTest {
             }
             try (BucketCluster fresh = new BucketCluster(directory.resolve("new"), 2)) {
                 fresh.out("cluster restore --yes --from " + url);
-                assertEquals("volume\ndisk\n", fresh.operator.shell("db", "cat /data/file /file; touch /data/new; sync"));
+                assertEquals(
+                        "volume\ndisk\n", fresh.operator.shell("db", "cat /data/file /file; touch /data/new; sync"));
                 assertTrue(fresh.operator.with("plan", file).ok().out().contains("same"));
                 assertEquals("idle-backup\n", fresh.out("snapshot ls -q"));
                 proxy.inject(Fault.STALL);
@@ -111,7 +121,9 @@ class BucketBackupTest {
                 fresh.restart(fresh.nodes.member("new-1"));
                 fresh.restart(fresh.nodes.member("new-2"));
                 proxy.inject(Fault.NONE);
-                BucketCluster.await("the download has finished", () -> fresh.operator.get("/cluster/buckets").isEmpty());
+                BucketCluster.await(
+                        "the download has finished",
+                        () -> fresh.operator.get("/cluster/buckets").isEmpty());
                 fresh.out("run --name idle --host new-1 --from idle-backup");
                 fresh.assertReads("idle", "cold", 8);
             }
@@ -124,18 +136,26 @@ class BucketBackupTest {
         String url = S3Server.shared().url(prefix);
         Path recovery = directory.resolve("recovery");
         try (BucketCluster old = new BucketCluster(directory.resolve("old"), 1)) {
-            Cli.of(old.nodes, old.operator.at()).runLong("image", "build", "busybox").ok();
+            Cli.of(old.nodes, old.operator.at())
+                    .runLong("image", "build", "busybox")
+                    .ok();
             old.out("run -d --name app --host old-1 --memory 160MiB --persistent-memory 16MiB busybox sleep 9999");
             old.operator.shell("app", "echo warm >/run/persistent/region; sync");
             old.out("cluster export-key " + recovery);
             old.out("cluster backup --to " + url);
         }
         try (BucketCluster keyless = new BucketCluster(directory.resolve("keyless"), 1)) {
-            assertTrue(keyless.operator.type("cluster restore --yes --from " + url).ok().err().contains("starts empty"));
+            assertTrue(keyless.operator
+                    .type("cluster restore --yes --from " + url)
+                    .ok()
+                    .err()
+                    .contains("starts empty"));
             assertFalse(keyless.operator.shell("app", "ls /run/persistent").contains("region"));
         }
-        Path master = Files.writeString(directory.resolve("master"), UUID.randomUUID().toString());
-        try (BucketCluster fresh = new BucketCluster(directory.resolve("new"), 1, "STARDUST_MASTER_KEY_FILE=" + master)) {
+        Path master =
+                Files.writeString(directory.resolve("master"), UUID.randomUUID().toString());
+        try (BucketCluster fresh =
+                new BucketCluster(directory.resolve("new"), 1, "STARDUST_MASTER_KEY_FILE=" + master)) {
             fresh.out("cluster encrypt --recovery-key " + recovery);
             fresh.out("cluster restore --yes --from " + url);
             assertEquals("warm\n", fresh.operator.shell("app", "cat /run/persistent/region"));

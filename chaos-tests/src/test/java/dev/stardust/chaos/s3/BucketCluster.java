@@ -1,22 +1,23 @@
 package dev.stardust.chaos.s3;
 
-import java.util.ArrayList;
-import java.util.function.BooleanSupplier;
-import java.util.Collections;
-import java.nio.file.Files;
-import dev.stardust.ops.demo.GuestLog;
-import java.util.HexFormat;
-import java.io.IOException;
-import java.util.List;
-import dev.stardust.ops.demo.LocalCluster;
-import java.security.MessageDigest;
-import dev.stardust.chaos.Operator;
-import java.util.Optional;
-import java.nio.file.Path;
-import java.util.Random;
-import java.util.stream.Stream;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.stardust.chaos.Operator;
+import dev.stardust.ops.demo.GuestLog;
+import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.MessageDigest;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Optional;
+import java.util.Random;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 
 /** Real nodes that have the credentials of the shared S3 server. */
 final class BucketCluster implements AutoCloseable {
@@ -33,8 +34,11 @@ final class BucketCluster implements AutoCloseable {
         nodes = new LocalCluster(Files.createDirectories(directory));
         int ports = LocalCluster.freePortBase(hosts);
         for (int i = 0; i < hosts; i++) {
-            Member member = nodes.add(directory.getFileName() + "-" + (i + 1), "127.0.0.1", ports + 10 * i,
-                    command -> Stream.of(List.of("env"), settings, command).flatMap(List::stream).toList());
+            Member member = nodes.add(
+                    directory.getFileName() + "-" + (i + 1), "127.0.0.1", ports + 10 * i, command -> Stream.of(
+                                    List.of("env"), settings, command)
+                            .flatMap(List::stream)
+                            .toList());
             S3Server.authorize(member.data());
         }
         operator = new Operator(nodes, nodes.members().get(0));
@@ -63,12 +67,14 @@ final class BucketCluster implements AutoCloseable {
     }
 
     void importImage(String name, int mib) throws Exception {
-        out("image import --name " + name + " " + Files.write(nodes.folder().resolve(name + ".raw"), content(name, mib)));
+        out("image import --name " + name + " "
+                + Files.write(nodes.folder().resolve(name + ".raw"), content(name, mib)));
     }
 
     /** Starts a test guest on the operator's host, which reads and hashes the whole image. */
     void startReader(String vm, String image) throws Exception {
-        out("run --name " + vm + " --memory 32MiB --host " + operator.at().name() + " --image " + image + " --args " + GUEST);
+        out("run --name " + vm + " --memory 32MiB --host " + operator.at().name() + " --image " + image + " --args "
+                + GUEST);
     }
 
     Optional<String> diskHash(String vm) {
@@ -77,7 +83,9 @@ final class BucketCluster implements AutoCloseable {
 
     void assertReads(String vm, String image, int mib) throws Exception {
         await(vm + " has read its disk", () -> diskHash(vm).isPresent());
-        assertEquals(HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(content(image, mib))), diskHash(vm).orElseThrow());
+        assertEquals(
+                HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(content(image, mib))),
+                diskHash(vm).orElseThrow());
     }
 
     /** Returns the sum of a field of one tier over all hosts. */
@@ -111,7 +119,10 @@ final class BucketCluster implements AutoCloseable {
     }
 
     static long storedMib(String prefix) throws IOException {
-        return objects(prefix).stream().mapToLong(file -> file.toFile().length()).sum() >> 20;
+        return objects(prefix).stream()
+                        .mapToLong(file -> file.toFile().length())
+                        .sum()
+                >> 20;
     }
 
     @Override

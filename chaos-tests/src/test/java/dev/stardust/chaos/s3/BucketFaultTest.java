@@ -1,18 +1,19 @@
 package dev.stardust.chaos.s3;
 
-import org.junit.jupiter.api.io.CleanupMode;
-import java.nio.file.Files;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chaos.s3.FaultProxy.Fault;
 import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.UUID;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import java.util.UUID;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertFalse;
-import dev.stardust.chaos.s3.FaultProxy.Fault;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Injects faults between real nodes and their L4. */
 @Tag("soak")
@@ -26,7 +27,8 @@ class BucketFaultTest {
     @Test
     void writesQueueAndReadsUsePeersWhileTheBucketFails() throws Exception {
         try (FaultProxy proxy = new FaultProxy(S3Server.shared().port());
-                BucketCluster cluster = new BucketCluster(directory.resolve("n"), 3, BucketCluster.evictingTo(S3Server.url(prefix, proxy)))) {
+                BucketCluster cluster = new BucketCluster(
+                        directory.resolve("n"), 3, BucketCluster.evictingTo(S3Server.url(prefix, proxy)))) {
             proxy.inject(Fault.THROTTLE);
             cluster.importImage("first", 4);
             cluster.importImage("second", 60);
@@ -58,7 +60,8 @@ class BucketFaultTest {
     @Test
     void guestsWaitForCorrectBytesAndAFormerTierStaysReadable() throws Exception {
         try (FaultProxy proxy = new FaultProxy(S3Server.shared().port());
-                BucketCluster cluster = new BucketCluster(directory.resolve("n"), 1, BucketCluster.evictingTo(S3Server.url(prefix, proxy)))) {
+                BucketCluster cluster = new BucketCluster(
+                        directory.resolve("n"), 1, BucketCluster.evictingTo(S3Server.url(prefix, proxy)))) {
             String url = S3Server.url(prefix, proxy);
             Member node = cluster.operator.at();
             proxy.inject(request -> request.matches("GET [^?]*") ? Fault.CORRUPT : Fault.NONE);
@@ -70,7 +73,9 @@ class BucketFaultTest {
             cluster.awaitEvicted();
 
             long manifestRead = proxy.downloadedBytes() + (1 << 20);
-            proxy.inject(request -> proxy.downloadedBytes() > manifestRead && request.matches("GET [^?]*") ? Fault.CORRUPT : Fault.NONE);
+            proxy.inject(request -> proxy.downloadedBytes() > manifestRead && request.matches("GET [^?]*")
+                    ? Fault.CORRUPT
+                    : Fault.NONE);
             cluster.startReader("waits", "first");
             cluster.operator.await("/tiers", "", "wrong bytes");
             proxy.inject(Fault.DOWN);
@@ -85,13 +90,17 @@ class BucketFaultTest {
             cluster.restart(node);
             cluster.operator.await("/tiers", "", "is not this node's --l4-url");
             Files.delete(node.data().resolve("s3-credentials"));
-            assertTrue(cluster.operator.type("run --name denied --memory 32MiB --image second").err().contains("s3-credentials"));
+            assertTrue(cluster.operator
+                    .type("run --name denied --memory 32MiB --image second")
+                    .err()
+                    .contains("s3-credentials"));
             S3Server.authorize(node.data());
             cluster.out("cluster buckets detach " + url);
             proxy.inject(Fault.DOWN);
             cluster.startReader("local", "second");
             cluster.assertReads("local", "second", 2);
-            assertFalse(Files.readString(node.data().resolve("node.log")).contains(S3Server.CREDENTIALS.get("AWS_SECRET_ACCESS_KEY")));
+            assertFalse(Files.readString(node.data().resolve("node.log"))
+                    .contains(S3Server.CREDENTIALS.get("AWS_SECRET_ACCESS_KEY")));
         }
     }
 }

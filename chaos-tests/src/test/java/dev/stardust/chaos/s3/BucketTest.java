@@ -1,23 +1,25 @@
 package dev.stardust.chaos.s3;
 
-import dev.stardust.chunk.s3.BucketUrl;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.nio.file.Files;
-import java.io.IOException;
-import java.util.List;
-import java.util.Map;
-import java.nio.file.Path;
-import java.util.Queue;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
-import java.util.UUID;
-import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+
 import dev.stardust.chaos.s3.FaultProxy.Fault;
 import dev.stardust.chunk.s3.Bucket;
+import dev.stardust.chunk.s3.BucketUrl;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
 /** Tests the S3 client against S3Proxy. */
 class BucketTest {
     private static final byte[] CONTENT = {1, 2, 3, 4, 5, 6};
@@ -43,8 +45,8 @@ class BucketTest {
     void retriesTransientFaults() throws IOException {
         try (FaultProxy proxy = new FaultProxy(S3Server.shared().port())) {
             Bucket bucket = Bucket.open(S3Server.url(prefix, proxy), S3Server.CREDENTIALS, null);
-            Queue<Fault> faults = new ConcurrentLinkedQueue<>(List.of(
-                    Fault.THROTTLE, Fault.LOSE_RESPONSE, Fault.NONE, Fault.TRUNCATE, Fault.DOWN, Fault.NONE));
+            Queue<Fault> faults = new ConcurrentLinkedQueue<>(
+                    List.of(Fault.THROTTLE, Fault.LOSE_RESPONSE, Fault.NONE, Fault.TRUNCATE, Fault.DOWN, Fault.NONE));
             proxy.inject(request -> faults.remove());
             bucket.put("a", CONTENT);
             assertArrayEquals(CONTENT, bucket.get("a", 6).orElseThrow());
@@ -74,7 +76,8 @@ class BucketTest {
         Files.writeString(
                 data.resolve("s3-credentials"),
                 "[stardust]\naws_access_key_id = test-identity\naws_secret_access_key = hunter2\n");
-        String wrong = assertThrows(IOException.class, () -> bucket.put("a", CONTENT)).getMessage();
+        String wrong =
+                assertThrows(IOException.class, () -> bucket.put("a", CONTENT)).getMessage();
         assertTrue(wrong.contains("access was denied") && !wrong.contains("hunter2"), wrong);
         S3Server.authorize(data);
         assertEquals(List.of(), bucket.list(""));
@@ -89,11 +92,13 @@ class BucketTest {
                 "s3://bucket/../other?region=x",
                 "s3://bucket?endpoint=ftp://127.0.0.1",
                 "s3://")) {
-            String message = assertThrows(IllegalArgumentException.class, () -> BucketUrl.parse(url, Map.of())).getMessage();
+            String message = assertThrows(IllegalArgumentException.class, () -> BucketUrl.parse(url, Map.of()))
+                    .getMessage();
             assertFalse(message.contains("hunter2"), message);
         }
         assertEquals(
                 "s3://bucket/a?endpoint=http://127.0.0.1:1",
-                BucketUrl.parse("s3://bucket/a/", Map.of("AWS_ENDPOINT_URL", "http://127.0.0.1:1/")).toString());
+                BucketUrl.parse("s3://bucket/a/", Map.of("AWS_ENDPOINT_URL", "http://127.0.0.1:1/"))
+                        .toString());
     }
 }

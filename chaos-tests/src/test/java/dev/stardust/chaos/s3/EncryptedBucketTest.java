@@ -1,19 +1,21 @@
 package dev.stardust.chaos.s3;
 
-import org.junit.jupiter.api.io.CleanupMode;
-import java.nio.file.Files;
-import java.io.IOException;
-import java.util.List;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.stardust.chaos.Markers;
-import java.nio.file.Path;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.UUID;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import java.util.UUID;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertEquals;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+
 /** Encrypts a cluster that has data in a bucket, and rebuilds it from that bucket with the recovery key. */
 @Tag("soak")
 @Timeout(600)
@@ -22,7 +24,9 @@ class EncryptedBucketTest {
     private Path directory;
 
     private String newMasterKey() throws IOException {
-        return "STARDUST_MASTER_KEY_FILE=" + Files.writeString(directory.resolve("master"), UUID.randomUUID().toString());
+        return "STARDUST_MASTER_KEY_FILE="
+                + Files.writeString(
+                        directory.resolve("master"), UUID.randomUUID().toString());
     }
 
     @Test
@@ -34,7 +38,8 @@ class EncryptedBucketTest {
         for (String image : List.of("earlier", "later")) {
             markers.text(image, new String(BucketCluster.content(image, 2), 100, 24, StandardCharsets.ISO_8859_1));
         }
-        try (BucketCluster old = new BucketCluster(directory.resolve("old"), 1, newMasterKey(), "STARDUST_L4_URL=" + url, "STARDUST_TIER_COLD_AFTER=1s")) {
+        try (BucketCluster old = new BucketCluster(
+                directory.resolve("old"), 1, newMasterKey(), "STARDUST_L4_URL=" + url, "STARDUST_TIER_COLD_AFTER=1s")) {
             old.importImage("earlier", 2);
             old.awaitEvicted();
             old.startReader("before", "earlier"); // Its worker gets the key while it runs.
@@ -52,7 +57,9 @@ class EncryptedBucketTest {
             assertTrue(Files.readString(Path.of("/proc/" + worker + "/maps")).contains("libgcrypt"));
             old.out("snapshot create before --name saved");
             old.out("cluster backup --to " + url);
-            assertEquals("", markers.findIn(bucket) + markers.findIn(old.operator.at().data()));
+            assertEquals(
+                    "",
+                    markers.findIn(bucket) + markers.findIn(old.operator.at().data()));
         }
 
         try (BucketCluster fresh = new BucketCluster(directory.resolve("new"), 1, newMasterKey())) {

@@ -1,22 +1,20 @@
 package dev.stardust.chunk.ring;
 
-import java.util.BitSet;
-import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.chunk.chunk.ChunkCodec;
-import dev.stardust.chunk.store.ChunkMissingException;
-import java.util.concurrent.CompletionException;
-import dev.stardust.chunk.chunk.CorruptChunkException;
-import java.io.IOException;
-import java.util.function.Predicate;
-import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.CorruptChunkException;
+import dev.stardust.chunk.chunk.StoredChunk;
+import dev.stardust.chunk.store.ChunkMissingException;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.RemoteTier;
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.ring.HashRing;
 import dev.stardust.cluster.ring.RingView;
 import dev.stardust.cluster.stream.StreamTransport;
+import java.io.IOException;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
@@ -24,11 +22,13 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.Behavior;
 
@@ -155,7 +155,8 @@ public final class ChunkNode implements AutoCloseable {
                     readLocal(id).ifPresent(chunk -> found.put(id, chunk));
                 }
             }
-            List<ChunkId> missing = ids.stream().filter(id -> !found.containsKey(id)).toList();
+            List<ChunkId> missing =
+                    ids.stream().filter(id -> !found.containsKey(id)).toList();
             if (missing.isEmpty()) {
                 return ids.stream().map(found::get).toList();
             }

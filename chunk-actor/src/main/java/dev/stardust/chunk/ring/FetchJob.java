@@ -1,11 +1,10 @@
 package dev.stardust.chunk.ring;
 
-import dev.stardust.chunk.store.ChunkLocation;
-import java.util.Optional;
-import dev.stardust.chunk.store.TierLevel;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.StoredChunk;
+import dev.stardust.chunk.store.ChunkLocation;
+import dev.stardust.chunk.store.TierLevel;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.ring.HashRing;
 import java.io.IOException;
@@ -17,6 +16,7 @@ import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -49,7 +49,7 @@ final class FetchJob {
     private long deadlineNs;
     private String lastProblem = "";
     private String remoteProblem = "";
-private boolean retryLater;
+    private boolean retryLater;
     private int here;
     private int fetched;
     private long fetchedBytes;
@@ -127,7 +127,7 @@ private boolean retryLater;
 
     private Map<Target, List<ChunkId>> plan(HashRing ring) {
         Map<Target, List<ChunkId>> plan = new HashMap<>();
-boolean hasRemote = node.remote().isPresent();
+        boolean hasRemote = node.remote().isPresent();
         for (ChunkId id : wanted) {
             int shard = ChunkNode.shardOf(id);
             Set<String> done = asked.getOrDefault(id, Set.of());
@@ -139,14 +139,17 @@ boolean hasRemote = node.remote().isPresent();
             if (next == null && !asksRemote) {
                 throw notFound(id, done);
             }
-            plan.computeIfAbsent(asksRemote ? REMOTE : new Target(next, !ring.owns(next, shard)), key -> new ArrayList<>()).add(id);
+            plan.computeIfAbsent(
+                            asksRemote ? REMOTE : new Target(next, !ring.owns(next, shard)), key -> new ArrayList<>())
+                    .add(id);
         }
         return plan;
     }
 
     private ChunkTransferException notFound(ChunkId id, Set<String> hosts) {
         if (!remoteProblem.isEmpty()) {
-            return new ChunkTransferException("chunk " + id + " is on no reachable host, and the bucket failed: " + remoteProblem);
+            return new ChunkTransferException(
+                    "chunk " + id + " is on no reachable host, and the bucket failed: " + remoteProblem);
         }
         return new ChunkTransferException("chunk " + id + " was not found on any host; asked "
                 + (hosts.isEmpty() ? "no other host, because the cluster has none" : new TreeSet<>(hosts))
@@ -157,10 +160,12 @@ boolean hasRemote = node.remote().isPresent();
         return node.remote()
                 .map(remote -> remote.bring(ids))
                 .orElseGet(() -> CompletableFuture.completedFuture(null))
-                .handleAsync((done, failure) -> {
-                    onRemoteDone(ids, failure);
-                    return null;
-                }, node.blocking());
+                .handleAsync(
+                        (done, failure) -> {
+                            onRemoteDone(ids, failure);
+                            return null;
+                        },
+                        node.blocking());
     }
 
     private synchronized void onRemoteDone(List<ChunkId> ids, Throwable failure) {
@@ -203,7 +208,7 @@ boolean hasRemote = node.remote().isPresent();
     /** Requests one batch. Completes with whether to send this host more requests in this round. */
     private CompletableFuture<Boolean> request(HashRing ring, Target target, List<ChunkId> batch) {
         long startNs = System.nanoTime();
-return node.client()
+        return node.client()
                 .get(target.host(), ring.epoch(), batch, target.anywhere())
                 .handleAsync(
                         (got, failure) -> {
@@ -213,7 +218,9 @@ return node.client()
                             }
                             onGot(target, got);
                             if (!got.chunks().isEmpty()) {
-                                node.store().reads().record(TierLevel.PEERS, got.chunks().size(), System.nanoTime() - startNs);
+                                node.store()
+                                        .reads()
+                                        .record(TierLevel.PEERS, got.chunks().size(), System.nanoTime() - startNs);
                             }
                             return true;
                         },

@@ -1,8 +1,8 @@
 package dev.stardust.chunk.ring;
 
-import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
+import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.store.ChunkMissingException;

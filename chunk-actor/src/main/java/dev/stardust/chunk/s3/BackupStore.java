@@ -1,23 +1,24 @@
 package dev.stardust.chunk.s3;
 
-import java.util.ArrayList;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.store.ChunkSource;
-import java.util.Comparator;
+import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.crypto.DataKey;
-import java.time.format.DateTimeFormatter;
+import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.store.ChunkSource;
 import java.io.IOException;
 import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
-import java.util.regex.Matcher;
-import java.util.Optional;
-import java.util.regex.Pattern;
-import dev.stardust.chunk.chunk.StoredChunk;
 import java.util.LongSummaryStatistics;
-import java.time.ZoneOffset;
-import dev.stardust.chunk.manifest.Progress;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
 /**
  * Creates, reads and deletes the backups in a repository. A backup's object is written after its chunks, so a backup
  * that is listed is complete. Methods block.
@@ -124,7 +125,8 @@ public final class BackupStore {
 
     public BucketBackup read(String name) throws IOException {
         return find(name)
-                .orElseThrow(() -> new IOException("backup " + name + " is no longer in " + repository.bucket().url()));
+                .orElseThrow(() -> new IOException("backup " + name + " is no longer in "
+                        + repository.bucket().url()));
     }
 
     private Optional<BucketBackup> readObject(String object) throws IOException {

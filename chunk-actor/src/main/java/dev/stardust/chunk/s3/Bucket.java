@@ -2,10 +2,11 @@ package dev.stardust.chunk.s3;
 
 import dev.stardust.chunk.http.HttpAccess;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.nio.file.Path;
+
 /**
  * The objects below one prefix of an S3-compatible bucket. Keys are relative to that prefix. All methods block, retry
  * transient failures a few times, and are thread safe. Returned bytes are not verified.

@@ -1,21 +1,22 @@
 package dev.stardust.chunk.s3;
 
-import java.util.ArrayList;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.store.ChunkSource;
+import dev.stardust.chunk.store.Root;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
-import java.nio.ByteBuffer;
-import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.store.ChunkSource;
-import java.util.function.Consumer;
 import java.io.DataOutputStream;
-import java.util.zip.GZIPInputStream;
-import java.util.zip.GZIPOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.util.List;
-import dev.stardust.chunk.manifest.ManifestStore;
-import dev.stardust.chunk.store.Root;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.zip.GZIPInputStream;
+import java.util.zip.GZIPOutputStream;
+
 /**
  * The content of a backup object. Its roots are listed apart from the state, so that garbage collection does not depend
  * on the version that wrote the state.
@@ -59,7 +60,10 @@ public record BucketBackup(List<ChunkId> manifests, List<ChunkId> chunks, String
             if (content.limit() == MAX_BYTES) {
                 throw new IOException("the backup is too large");
             }
-            return new BucketBackup(readIds(content), readIds(content), StandardCharsets.UTF_8.decode(content).toString());
+            return new BucketBackup(
+                    readIds(content),
+                    readIds(content),
+                    StandardCharsets.UTF_8.decode(content).toString());
         }
     }
 

@@ -2,19 +2,18 @@ package dev.stardust.chunk.s3;
 
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.store.ChunkSource;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.HashMap;
+import dev.stardust.chunk.store.Root;
 import java.io.IOException;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import dev.stardust.chunk.store.Root;
 import java.util.Set;
-import dev.stardust.chunk.chunk.StoredChunk;
 import java.util.TreeMap;
 import java.util.TreeSet;
-
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * One garbage collection of a cluster's repositories. It deletes packs without live chunks, and rewrites packs that are
@@ -113,7 +112,9 @@ public final class BucketCollection {
         void mark(Root root, ChunkSource pieces) throws IOException {
             ChunkBatches.forEachUnseen(root, pieces, live, batch -> {
                 for (ChunkId chunk : batch) {
-                    repository.index().locate(chunk).stream().findFirst().ifPresent(at -> liveBytes.merge(at.pack(), at.length(), Integer::sum));
+                    repository.index().locate(chunk).stream()
+                            .findFirst()
+                            .ifPresent(at -> liveBytes.merge(at.pack(), at.length(), Integer::sum));
                 }
             });
         }
@@ -123,22 +124,31 @@ public final class BucketCollection {
             Map<String, List<ChunkId>> group = new TreeMap<>();
             for (String pack : obsolete) {
                 // The pack's own index decides, because other threads change the one in memory.
-                group.put(pack, repository.chunksIn(pack).stream().filter(live::contains).toList());
-                if (group.size() == GROUP_PACKS || group.values().stream().mapToInt(List::size).sum() >= GROUP_CHUNKS) {
+                group.put(
+                        pack,
+                        repository.chunksIn(pack).stream()
+                                .filter(live::contains)
+                                .toList());
+                if (group.size() == GROUP_PACKS
+                        || group.values().stream().mapToInt(List::size).sum() >= GROUP_CHUNKS) {
                     replace(group, obsolete);
                     group.clear();
                 }
             }
             replace(group, obsolete);
             if (unreadablePack != null) {
-                throw new IOException("pack " + unreadablePack + " was kept, because some of its chunks cannot be read");
+                throw new IOException(
+                        "pack " + unreadablePack + " was kept, because some of its chunks cannot be read");
             }
             return Math.max(0, freedBytes);
         }
 
         private Set<String> selectObsolete() throws IOException {
             boolean encrypts = repository.key().isPresent();
-            boolean merges = sizes.values().stream().filter(size -> size < SMALL_PACK_BYTES).count() > MAX_SMALL_PACKS;
+            boolean merges = sizes.values().stream()
+                            .filter(size -> size < SMALL_PACK_BYTES)
+                            .count()
+                    > MAX_SMALL_PACKS;
             Set<String> obsolete = new TreeSet<>();
             sizes.forEach((pack, size) -> {
                 long recordBytes = (long) size - PackFormat.indexBytes(pack);

@@ -1,19 +1,18 @@
 package dev.stardust.chunk.s3;
 
-import java.util.ArrayList;
-import java.util.concurrent.atomic.AtomicLong;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.StoredChunk;
+import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.ring.ChunkNode;
-import java.util.function.Consumer;
-import java.io.IOException;
-import java.util.List;
-import java.util.Optional;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.store.Root;
-import java.util.Set;
-import dev.stardust.chunk.chunk.StoredChunk;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
-import dev.stardust.chunk.manifest.Progress;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 
 /**
  * Copies the chunks of a restored backup, or of a former tier, to the hosts that own them. It then removes the
@@ -43,7 +42,7 @@ final class BucketDownload {
 
     void run(Progress progress) throws IOException {
         requireUnchanged(entry.isDownloading());
-boolean restores = entry.role() == BucketEntry.Role.RESTORING;
+        boolean restores = entry.role() == BucketEntry.Role.RESTORING;
         if (!restores) {
             state.revoke(); // A collection would move chunks to packs that are not listed yet.
         }

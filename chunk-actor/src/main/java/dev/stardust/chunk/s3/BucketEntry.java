@@ -1,6 +1,7 @@
 package dev.stardust.chunk.s3;
 
 import dev.stardust.chunk.manifest.Sha256;
+
 /**
  * A repository that the cluster uses, as recorded in the cluster state.
  *
@@ -51,6 +52,11 @@ public record BucketEntry(Role role, String url, String cluster, String backup, 
     static BucketEntry decode(String text) {
         String[] fields = text.split(" ");
         return new BucketEntry(
-                Role.valueOf(fields[0]), fields[1], fields[2], fields[3], Long.parseLong(fields[4]), Long.parseLong(fields[5]));
+                Role.valueOf(fields[0]),
+                fields[1],
+                fields[2],
+                fields[3],
+                Long.parseLong(fields[4]),
+                Long.parseLong(fields[5]));
     }
 }

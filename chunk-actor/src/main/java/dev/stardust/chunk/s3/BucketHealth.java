@@ -1,11 +1,12 @@
 package dev.stardust.chunk.s3;
 
 import dev.stardust.cluster.protocol.Causes;
-import java.util.concurrent.ConcurrentHashMap;
 import java.io.IOException;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.TimeUnit;
+
 /** Tracks the recent failures and the slow requests of one bucket, for the status. Thread safe. */
 final class BucketHealth {
     private static final long SLOW_S = 5;

@@ -1,23 +1,24 @@
 package dev.stardust.chunk.s3;
 
+import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.cluster.protocol.Causes;
-import java.util.stream.Collectors;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ExecutionException;
-import java.util.function.Function;
-import java.io.IOException;
-import java.io.InterruptedIOException;
-import java.util.List;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Entry;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.registry.RegistryState;
-import java.util.Set;
-import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.ops.resource.Uploads.State;
-import java.util.stream.Stream;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.util.List;
+import java.util.Set;
 import java.util.UUID;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Entry;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
 /**
  * The entries about buckets in the cluster state. They are JSON strings under {@code settings/}, which older nodes
  * ignore. Methods that throw IOException block.
@@ -29,8 +30,6 @@ public final class BucketState implements CollectionFence {
 
     /** The holder of the fence must renew it within this time, so that a crash does not block evictions. */
     public static final long FENCE_TTL_MS = 30_000;
-
-    
 
     /** A write to this key asks the leader for a collection now, because a bucket has objects to encrypt. */
     public static final String UNENCRYPTED = PREFIX + "unencrypted";
@@ -48,7 +47,9 @@ public final class BucketState implements CollectionFence {
 
     /** Returns the repositories according to this node's copy of the cluster state. */
     public List<BucketEntry> entries() {
-        return registry.now().under(REPOSITORIES).stream().map(entry -> BucketEntry.decode(text(entry))).toList();
+        return registry.now().under(REPOSITORIES).stream()
+                .map(entry -> BucketEntry.decode(text(entry)))
+                .toList();
     }
 
     /** Waits until {@link #entries} includes all earlier writes. */
@@ -59,9 +60,11 @@ public final class BucketState implements CollectionFence {
     /** Records a repository. A backup does not change the role of a repository that is already recorded. */
     public void register(BucketEntry entry) throws IOException {
         String key = REPOSITORIES + entry.name();
-        change(key, old -> old.equals(entry.encode()) || (!old.isEmpty() && entry.role() == BucketEntry.Role.BACKUP)
-                ? List.of()
-                : List.of(put(key, entry.encode())));
+        change(
+                key,
+                old -> old.equals(entry.encode()) || (!old.isEmpty() && entry.role() == BucketEntry.Role.BACKUP)
+                        ? List.of()
+                        : List.of(put(key, entry.encode())));
     }
 
     /** Returns false, and does nothing, if the recorded entry is not {@code expected}. */
@@ -85,13 +88,18 @@ public final class BucketState implements CollectionFence {
         RegistryState state = await(registry.current());
         return new State(
                 state.get(FENCE).isPresent(),
-                state.under(CONDEMNED).stream().flatMap(entry -> Stream.of(text(entry).split(" "))).collect(Collectors.toSet()));
+                state.under(CONDEMNED).stream()
+                        .flatMap(entry -> Stream.of(text(entry).split(" ")))
+                        .collect(Collectors.toSet()));
     }
 
     @Override
     public void acquire(String collection) throws IOException {
-        change(FENCE, old -> List.of(
-                new Op.LeaseRenew(FENCE_LEASE, FENCE_TTL_MS), new Op.Put(FENCE, '"' + collection + '"', FENCE_LEASE)));
+        change(
+                FENCE,
+                old -> List.of(
+                        new Op.LeaseRenew(FENCE_LEASE, FENCE_TTL_MS),
+                        new Op.Put(FENCE, '"' + collection + '"', FENCE_LEASE)));
     }
 
     public void renew(String collection) throws IOException {

@@ -1,40 +1,41 @@
 package dev.stardust.chunk.s3;
 
-import java.util.ArrayDeque;
-import java.util.function.BooleanSupplier;
-import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.crypto.DataKey;
+import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.ChunkTransferException;
+import dev.stardust.chunk.s3.BucketEntry.Role;
+import dev.stardust.chunk.store.RemoteTier;
+import dev.stardust.chunk.store.TierLevel;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.registry.Registry;
+import java.io.IOException;
+import java.security.SecureRandom;
+import java.util.ArrayDeque;
 import java.util.Collection;
-import java.util.stream.Collectors;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
-import dev.stardust.cluster.protocol.Daemons;
-import dev.stardust.chunk.crypto.DataKey;
-import java.util.Deque;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
-import java.util.HashMap;
-import java.io.IOException;
-import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import javax.net.ssl.SSLEngineResult.Status;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import java.util.Map;
-import java.util.Optional;
-import dev.stardust.cluster.registry.Registry;
-import dev.stardust.chunk.store.RemoteTier;
-import java.util.concurrent.ScheduledExecutorService;
-import java.security.SecureRandom;
-import java.util.Set;
-import javax.net.ssl.SSLEngineResult.Status;
-import java.util.stream.Stream;
-import dev.stardust.chunk.store.TierLevel;
-import java.util.concurrent.TimeUnit;
-import dev.stardust.chunk.manifest.Progress;
-import dev.stardust.chunk.s3.BucketEntry.Role;
+
 /**
  * A host's access to the cluster's buckets. It uploads and evicts to the bucket in the host's settings. It reads from
  * every bucket that the cluster state lists as a source, so evicted chunks stay readable on a host without that
@@ -61,7 +62,8 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
     private final Map<String, Bucket> buckets = new ConcurrentHashMap<>();
     private final Map<List<String>, PackRepository> repositories = new ConcurrentHashMap<>();
     private final ExecutorService transfers = Executors.newCachedThreadPool(Daemons.named("bucket-transfer"));
-    private final ExecutorService fetches = Executors.newFixedThreadPool(CONCURRENT_FETCHES, Daemons.named("bucket-fetch"));
+    private final ExecutorService fetches =
+            Executors.newFixedThreadPool(CONCURRENT_FETCHES, Daemons.named("bucket-fetch"));
     private final ScheduledExecutorService background = Executors.newScheduledThreadPool(2, Daemons.named("bucket"));
 
     /** By URL: the size of the plain objects, once this host has stopped writing any. */
@@ -98,7 +100,8 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
         this.cluster = cluster;
         this.opener = opener;
         this.allHostsReadBuckets = allHostsReadBuckets;
-        tier = url.map(l4 -> new BucketEntry(Role.TIER, l4.toString(), cluster, "")).orElse(null);
+        tier = url.map(l4 -> new BucketEntry(Role.TIER, l4.toString(), cluster, ""))
+                .orElse(null);
         uploader = tier == null ? null : new Uploader(node, repository(tier));
         Daemons.every(background, POLL_MS, "uploading to the bucket", this::pollUploads);
         Daemons.every(background, POLL_MS, "downloading from the bucket", this::pollDownloads);
@@ -115,7 +118,8 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
     public PackRepository repository(BucketEntry entry) {
         return repositories.computeIfAbsent(
                 List.of(entry.url(), entry.cluster()),
-                key -> new PackRepository(bucket(entry.url()), entry.cluster(), this::key, transfers, new SecureRandom()));
+                key -> new PackRepository(
+                        bucket(entry.url()), entry.cluster(), this::key, transfers, new SecureRandom()));
     }
 
     private Optional<DataKey> key() throws IOException {
@@ -132,7 +136,9 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
 
     /** Returns the repositories that this cluster writes to, and therefore collects. */
     public List<BucketEntry> writable() {
-        return state.entries().stream().filter(entry -> !entry.isDownloading() && entry.cluster().equals(cluster)).toList();
+        return state.entries().stream()
+                .filter(entry -> !entry.isDownloading() && entry.cluster().equals(cluster))
+                .toList();
     }
 
     /** Returns the repositories that may have the only copy of a chunk. */
@@ -142,7 +148,9 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
 
     /** Returns this host's L4 and the repositories in the cluster state. */
     public List<BucketEntry> all() {
-        return Stream.concat(Stream.ofNullable(tier), state.entries().stream()).distinct().toList();
+        return Stream.concat(Stream.ofNullable(tier), state.entries().stream())
+                .distinct()
+                .toList();
     }
 
     @Override
@@ -192,7 +200,9 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
 
     @Override
     public Set<ChunkId> evictable(Collection<ChunkId> ids) throws IOException {
-        if (tier == null || !allHostsReadBuckets.getAsBoolean() || ids.stream().noneMatch(repository(tier).index()::contains)) {
+        if (tier == null
+                || !allHostsReadBuckets.getAsBoolean()
+                || ids.stream().noneMatch(repository(tier).index()::contains)) {
             return Set.of();
         }
         state.register(tier);
@@ -211,7 +221,10 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
                 index.chunks(),
                 index.bytes(),
                 uploader == null ? 0 : uploader.queuedBytes(),
-                sources.stream().map(this::problem).filter(text -> !text.isEmpty()).collect(Collectors.joining("; ")));
+                sources.stream()
+                        .map(this::problem)
+                        .filter(text -> !text.isEmpty())
+                        .collect(Collectors.joining("; ")));
     }
 
     /** Returns why a repository is unavailable or needs attention, as this host sees it, or an empty string. */
@@ -232,7 +245,9 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
 
     /** Returns the size of the cluster's objects that are not encrypted yet; at least 1 while that is unknown. */
     public long plainBytes() {
-        return writable().stream().mapToLong(entry -> plainBytes.getOrDefault(entry.url(), 1L)).sum();
+        return writable().stream()
+                .mapToLong(entry -> plainBytes.getOrDefault(entry.url(), 1L))
+                .sum();
     }
 
     /** Returns a problem of a bucket that may still have unencrypted objects. */
@@ -294,7 +309,8 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
     }
 
     private void pollDownloads() {
-        List<BucketEntry> pending = state.entries().stream().filter(BucketEntry::isDownloading).toList();
+        List<BucketEntry> pending =
+                state.entries().stream().filter(BucketEntry::isDownloading).toList();
         unchangedSinceNs.keySet().stream()
                 .filter(entry -> !entry.cluster().equals(cluster) && pending.isEmpty())
                 .map(entry -> repository(entry).index())
@@ -303,17 +319,21 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
         for (BucketEntry entry : pending) {
             long sinceNs = unchangedSinceNs.computeIfAbsent(entry, first -> System.nanoTime());
             if (registry.leaderTerm().isPresent() && System.nanoTime() - sinceNs > DOWNLOAD_AFTER_NS) {
-                
+
                 try {
                     download(entry, Progress.NONE);
                 } catch (IOException e) {
                     LOG.warn("cannot download from the bucket, will retry: {}", e.getMessage());
-unchangedSinceNs.put(entry, System.nanoTime()); } } } }
+                    unchangedSinceNs.put(entry, System.nanoTime());
+                }
+            }
+        }
+    }
 
-/** Finishes a recorded download now, unless it has finished. Blocks. */
+    /** Finishes a recorded download now, unless it has finished. Blocks. */
     public void download(BucketEntry started, Progress progress) throws IOException {
         synchronized (downloadLock) {
-state.catchUp();
+            state.catchUp();
             for (BucketEntry entry : state.entries()) {
                 if (entry.name().equals(started.name())) {
                     try {

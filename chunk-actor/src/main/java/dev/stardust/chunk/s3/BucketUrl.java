@@ -1,12 +1,13 @@
 package dev.stardust.chunk.s3;
 
 import java.net.URI;
+import java.net.URISyntaxException;
 import java.util.Map;
-import java.util.regex.Matcher;
 import java.util.Objects;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import java.net.URISyntaxException;
+
 /**
  * A location in an object store: {@code s3://BUCKET[/PREFIX][?endpoint=URL&region=REGION]}.
  *
@@ -17,7 +18,8 @@ import java.net.URISyntaxException;
  */
 public record BucketUrl(String bucket, String prefix, String endpoint, String region) {
     private static final String DEFAULT_REGION = "us-east-1";
-    private static final Pattern SYNTAX = Pattern.compile("s3://(\\w[\\w.-]{2,62})(?:/([\\w./=-]{0,512}))?(?:\\?(.*))?");
+    private static final Pattern SYNTAX =
+            Pattern.compile("s3://(\\w[\\w.-]{2,62})(?:/([\\w./=-]{0,512}))?(?:\\?(.*))?");
 
     public static boolean isBucket(String url) {
         return url.startsWith("s3://");
@@ -43,7 +45,8 @@ public record BucketUrl(String bucket, String prefix, String endpoint, String re
         }
         String endpoint = firstSet(environment, "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL");
         String region = firstSet(environment, "AWS_REGION", "AWS_DEFAULT_REGION");
-        for (String parameter : parts.group(3) == null ? new String[0] : parts.group(3).split("&")) {
+        for (String parameter :
+                parts.group(3) == null ? new String[0] : parts.group(3).split("&")) {
             String value = parameter.substring(parameter.indexOf('=') + 1);
             if (parameter.startsWith("endpoint=")) {
                 endpoint = value;

@@ -1,12 +1,13 @@
 package dev.stardust.chunk.s3;
 
-import java.util.ArrayList;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.store.ChunkSource;
-import java.io.IOException;
-import java.util.List;
 import dev.stardust.chunk.store.Root;
+import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.List;
+
 /** Visits each chunk of a root once, in batches and in a repeatable order, without a list of all chunks in the heap. */
 final class ChunkBatches {
     static final int SIZE = 512;

@@ -2,6 +2,7 @@ package dev.stardust.chunk.s3;
 
 import java.io.IOException;
 import java.util.Set;
+
 /**
  * The linearizable state through which garbage collection of a bucket excludes evictions and backups. Both rely on
  * chunks that the bucket already has, which the collection may have found unreferenced.

@@ -1,13 +1,14 @@
 package dev.stardust.chunk.s3;
 
 import dev.stardust.chunk.chunk.Blake3;
-import java.nio.ByteBuffer;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.crypto.DataKey;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 import java.util.Optional;
-import java.nio.charset.StandardCharsets;
+
 /**
  * Protects a pack's index or a backup, with a checksum or with encryption. The object's name ends in {@code .plain} or
  * {@code .enc}, so that a listing shows which objects are left to encrypt.

@@ -1,12 +1,13 @@
 package dev.stardust.chunk.s3;
 
-import java.util.ArrayList;
 import dev.stardust.chunk.chunk.ChunkId;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.function.LongPredicate;
 import java.util.concurrent.ThreadLocalRandom;
-import org.agrona.UnsafeApi;
+import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
+import org.agrona.UnsafeApi;
+
 /**
  * A multimap from chunk ids to non-zero longs, outside the Java heap. It keeps the first 128 bits of each id, and takes
  * 30 to 45 bytes per entry. Not thread safe.

@@ -1,17 +1,18 @@
 package dev.stardust.chunk.s3;
 
-import java.util.ArrayList;
-import java.io.ByteArrayOutputStream;
-import java.nio.ByteBuffer;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
-import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.chunk.FastCdc;
+import dev.stardust.chunk.chunk.StoredChunk;
+import dev.stardust.chunk.crypto.DataKey;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
-import dev.stardust.chunk.chunk.StoredChunk;
+
 /**
  * The format of a pack: an immutable object with an index, followed by one record per chunk. Its name is a random id,
  * the number of chunks and a suffix, and is never reused. Numbers are big-endian.
@@ -122,9 +123,13 @@ final class PackFormat {
                 records = ByteBuffer.allocate(records.capacity() * 16).put(records.flip());
             }
             ByteBuffer plain = key.isPresent() ? ByteBuffer.allocate(plainBytes) : records;
-            plain.putInt(chunk.compressed() ? -chunk.rawLength() : chunk.rawLength()).put(chunk.bytes().duplicate());
+            plain.putInt(chunk.compressed() ? -chunk.rawLength() : chunk.rawLength())
+                    .put(chunk.bytes().duplicate());
             recordKey.ifPresent(secret -> secret.encrypt(plain.flip(), records));
-            index.writeBytes(ByteBuffer.allocate(ENTRY_BYTES).put(chunk.id().toBytes()).putInt(length).array());
+            index.writeBytes(ByteBuffer.allocate(ENTRY_BYTES)
+                    .put(chunk.id().toBytes())
+                    .putInt(length)
+                    .array());
         }
 
         /** Returns an array whose first {@link #size} bytes are the pack. Call it once. */

@@ -1,15 +1,15 @@
 package dev.stardust.chunk.s3;
 
-import java.util.BitSet;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.s3.PackFormat.Location;
+import java.io.IOException;
+import java.util.BitSet;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import dev.stardust.chunk.s3.PackFormat.Location;
 
 /** Maps chunks to their locations in the known packs of a repository. A chunk may be in several packs. Thread safe. */
 final class PackIndex implements AutoCloseable {
@@ -26,7 +26,9 @@ final class PackIndex implements AutoCloseable {
     private boolean closed;
 
     synchronized void add(String pack, List<Location> locations) {
-        if (closed || locations.isEmpty() || sizes.putIfAbsent(pack, locations.get(locations.size() - 1).end()) != null) {
+        if (closed
+                || locations.isEmpty()
+                || sizes.putIfAbsent(pack, locations.get(locations.size() - 1).end()) != null) {
             return;
         }
         int number = numbers.nextClearBit(0);

@@ -1,23 +1,23 @@
 package dev.stardust.chunk.s3;
 
-import java.util.function.Predicate;
-import java.util.ArrayList;
-import java.nio.ByteBuffer;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.CorruptChunkException;
+import dev.stardust.chunk.chunk.StoredChunk;
+import dev.stardust.chunk.crypto.DataKey;
+import dev.stardust.chunk.s3.BucketHealth.Activity;
+import dev.stardust.chunk.s3.PackFormat.Location;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
-import java.util.concurrent.ConcurrentHashMap;
-import dev.stardust.chunk.chunk.CorruptChunkException;
-import dev.stardust.chunk.crypto.DataKey;
 import java.util.HashSet;
-import java.io.IOException;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import dev.stardust.chunk.chunk.StoredChunk;
-import dev.stardust.chunk.s3.PackFormat.Location;
-import dev.stardust.chunk.s3.BucketHealth.Activity;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
 
 /** Reads chunks from packs with range requests. Neighbouring chunks share a request, and requests run in parallel. */
 final class PackReader {
@@ -50,7 +50,8 @@ final class PackReader {
     void readAll(Collection<ChunkId> ids) throws IOException {
         Set<ChunkId> missing = readAvailable(ids);
         if (!missing.isEmpty()) {
-            throw new IOException("chunk " + missing.iterator().next() + " is missing from " + repository.bucket().url());
+            throw new IOException("chunk " + missing.iterator().next() + " is missing from "
+                    + repository.bucket().url());
         }
     }
 
@@ -122,7 +123,9 @@ final class PackReader {
     private void readRange(List<Location> range) throws IOException {
         String pack = range.get(0).pack();
         int start = range.get(0).offset();
-        byte[] bytes = repository.read(pack, start, range.get(range.size() - 1).end() - start).orElse(null);
+        byte[] bytes = repository
+                .read(pack, start, range.get(range.size() - 1).end() - start)
+                .orElse(null);
         if (bytes == null) {
             return;
         }
@@ -132,7 +135,8 @@ final class PackReader {
                 if (at.end() - start > bytes.length) {
                     throw new CorruptChunkException("the pack is truncated");
                 }
-                receiver.accept(PackFormat.readRecord(at.id(), ByteBuffer.wrap(bytes, at.offset() - start, at.length()), key));
+                receiver.accept(
+                        PackFormat.readRecord(at.id(), ByteBuffer.wrap(bytes, at.offset() - start, at.length()), key));
                 received.add(at.id());
                 repository.index().setDamaged(at, false);
             } catch (CorruptChunkException e) {

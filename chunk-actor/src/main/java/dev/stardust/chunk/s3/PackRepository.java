@@ -1,27 +1,28 @@
 package dev.stardust.chunk.s3;
 
-import java.util.function.Consumer;
-import java.util.Arrays;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.atomic.AtomicReference;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
-import java.util.Collection;
-import java.util.stream.Collectors;
 import dev.stardust.chunk.crypto.DataKey;
-import java.util.concurrent.Executor;
-import java.util.HexFormat;
+import dev.stardust.chunk.s3.BucketHealth.Activity;
+import dev.stardust.chunk.s3.PackFormat.Location;
 import java.io.IOException;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.HexFormat;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Stream;
 import java.util.TreeSet;
-import dev.stardust.chunk.s3.PackFormat.Location;
-import dev.stardust.chunk.s3.BucketHealth.Activity;
-import java.util.random.RandomGenerator;
 import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
 /**
  * The packs of one cluster in a bucket, below {@code clusters/ID/}. The bucket is the only record of them: a node builds
  * its index from a listing, so a crash leaves nothing to repair. Thread safe; methods block.
@@ -54,7 +55,7 @@ public final class PackRepository implements AutoCloseable {
     // Guarded by this.
     private Set<String> condemned = Set.of();
     private long exclusions;
-private boolean isCurrent;
+    private boolean isCurrent;
     private IOException listingFailure;
 
     public PackRepository(Bucket bucket, String cluster, KeySource keys, Executor threads, RandomGenerator random) {
@@ -87,7 +88,7 @@ private boolean isCurrent;
         }
         condemned = Stream.concat(condemned.stream(), packs.stream()).collect(Collectors.toSet());
         exclusions++;
-Set<String> listed = load();
+        Set<String> listed = load();
         // Another thread may have read a newer state, so only packs that are gone can be forgotten.
         condemned = condemned.stream()
                 .filter(pack -> packs.contains(pack) || listed.contains(pack))
@@ -115,7 +116,9 @@ Set<String> listed = load();
                     reads.start(() -> {
                         // An unreadable pack does not block the others, and each refresh tries it again.
                         String problem = readIndex(pack, locations -> index.add(pack, locations));
-                        if (!problem.isEmpty()) { unreadable.set(problem); }
+                        if (!problem.isEmpty()) {
+                            unreadable.set(problem);
+                        }
                     });
                 }
             }
@@ -131,12 +134,15 @@ Set<String> listed = load();
     }
 
     /** Reads the index of a pack, if the pack exists. Returns why the index is invalid, or an empty string. */
-private String readIndex(String pack, Consumer<List<Location>> receiver) throws IOException {
+    private String readIndex(String pack, Consumer<List<Location>> receiver) throws IOException {
         Optional<byte[]> sealed = read(pack, 0, PackFormat.indexBytes(pack));
         try {
             if (sealed.isPresent()) {
-                receiver.accept(PackFormat.readIndex(pack, sealed.get(), key())); }
-return ""; } catch (IOException e) { return e.getMessage();
+                receiver.accept(PackFormat.readIndex(pack, sealed.get(), key()));
+            }
+            return "";
+        } catch (IOException e) {
+            return e.getMessage();
         }
     }
 
@@ -158,7 +164,9 @@ return ""; } catch (IOException e) { return e.getMessage();
     List<ChunkId> chunksIn(String pack) throws IOException {
         byte[] sealed = read(pack, 0, PackFormat.indexBytes(pack))
                 .orElseThrow(() -> new IOException("pack " + pack + " was deleted from " + bucket.url()));
-        return PackFormat.readIndex(pack, sealed, key()).stream().map(Location::id).toList();
+        return PackFormat.readIndex(pack, sealed, key()).stream()
+                .map(Location::id)
+                .toList();
     }
 
     Optional<byte[]> read(String pack, int offset, int length) throws IOException {
@@ -197,7 +205,8 @@ return ""; } catch (IOException e) { return e.getMessage();
                 health.report(Activity.VERIFY, problem);
             }
         }
-        return new PackReader(this, ChunkCodec::verify).read(ids, pack -> !excluded.contains(pack) && !unconfirmed.contains(pack));
+        return new PackReader(this, ChunkCodec::verify)
+                .read(ids, pack -> !excluded.contains(pack) && !unconfirmed.contains(pack));
     }
 
     PackFormat.Builder newPack() throws IOException {
@@ -205,7 +214,6 @@ return ""; } catch (IOException e) { return e.getMessage();
         return new PackFormat.Builder(hex.toHexDigits(random.nextLong()) + hex.toHexDigits(random.nextLong()), key());
     }
 
-    
     void upload(PackFormat.Builder pack) throws IOException {
         String name = pack.name();
         byte[] bytes = pack.finish();
@@ -219,7 +227,7 @@ return ""; } catch (IOException e) { return e.getMessage();
         });
         synchronized (this) {
             if (exclusions == earlier) {
-unconfirmed.add(name);
+                unconfirmed.add(name);
                 index.add(name, PackFormat.readIndex(name, Arrays.copyOf(bytes, PackFormat.indexBytes(name)), key()));
             } else {
                 load(); // A collection may have condemned the pack before the response arrived.

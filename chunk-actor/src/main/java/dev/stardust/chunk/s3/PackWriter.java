@@ -1,8 +1,9 @@
 package dev.stardust.chunk.s3;
 
-import java.util.concurrent.atomic.AtomicLong;
-import java.io.IOException;
 import dev.stardust.chunk.chunk.StoredChunk;
+import java.io.IOException;
+import java.util.concurrent.atomic.AtomicLong;
+
 /**
  * Collects chunks into packs, and uploads each pack while it fills the next one. Thread safe.
  *

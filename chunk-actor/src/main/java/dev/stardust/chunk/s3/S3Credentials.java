@@ -1,15 +1,16 @@
 package dev.stardust.chunk.s3;
 
-import java.nio.file.Files;
-import java.util.HashMap;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
-import java.nio.file.Path;
-import java.nio.charset.StandardCharsets;
 import software.amazon.awssdk.auth.credentials.AwsBasicCredentials;
 import software.amazon.awssdk.auth.credentials.AwsCredentials;
 import software.amazon.awssdk.auth.credentials.AwsSessionCredentials;
+
 /**
  * Finds the credentials for a bucket: in the node's file {@code s3-credentials}, or else in the environment. The file
  * is read for each request, so that keys can change without a restart. The SDK's own providers are not used, because

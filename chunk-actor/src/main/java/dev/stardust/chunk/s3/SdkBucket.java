@@ -1,36 +1,36 @@
 package dev.stardust.chunk.s3;
 
-import java.net.URI;
-import java.util.ArrayList;
-import java.io.ByteArrayInputStream;
-import dev.stardust.cluster.protocol.Causes;
-import java.time.Duration;
-import java.util.HashSet;
 import dev.stardust.chunk.http.HttpAccess;
-import java.net.HttpURLConnection;
+import dev.stardust.cluster.protocol.Causes;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.io.UncheckedIOException;
-import java.net.UnknownHostException;
 import software.amazon.awssdk.awscore.defaultsmode.DefaultsMode;
 import software.amazon.awssdk.awscore.retry.AwsRetryStrategy;
 import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
 import software.amazon.awssdk.core.checksums.ResponseChecksumValidation;
-import software.amazon.awssdk.core.exception.SdkException;
-import software.amazon.awssdk.core.exception.RetryableException;
 import software.amazon.awssdk.core.exception.NonRetryableException;
+import software.amazon.awssdk.core.exception.RetryableException;
+import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.profiles.ProfileFile;
 import software.amazon.awssdk.regions.Region;
 import software.amazon.awssdk.retries.api.BackoffStrategy;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.S3ClientBuilder;
-import software.amazon.awssdk.services.s3.model.GetObjectResponse;
 import software.amazon.awssdk.services.s3.model.GetObjectRequest;
+import software.amazon.awssdk.services.s3.model.GetObjectResponse;
 import software.amazon.awssdk.services.s3.model.ListObjectsV2Request;
 import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
 import software.amazon.awssdk.services.s3.model.S3Exception;
@@ -110,7 +110,11 @@ final class SdkBucket implements Bucket {
     }
 
     private Optional<byte[]> download(String key, String range, int maxBytes) throws IOException {
-        GetObjectRequest request = GetObjectRequest.builder().bucket(url.bucket()).key(root + key).range(range).build();
+        GetObjectRequest request = GetObjectRequest.builder()
+                .bucket(url.bucket())
+                .key(root + key)
+                .range(range)
+                .build();
         try {
             return Optional.of(client().getObject(request, (head, body) -> read(head, body, maxBytes)));
         } catch (S3Exception e) {
@@ -152,11 +156,12 @@ final class SdkBucket implements Bucket {
         String md5 = Md5Utils.md5AsBase64(new ByteArrayInputStream(content, 0, length));
         try {
             client().putObject(
-                    request -> request.bucket(url.bucket()).key(root + key).contentMD5(md5),
-                    RequestBody.fromContentProvider(
-                            () -> new ByteArrayInputStream(content, 0, length),
-                            length,
-                            key.endsWith(".json") ? "application/json" : "application/octet-stream"));
+                            request ->
+                                    request.bucket(url.bucket()).key(root + key).contentMD5(md5),
+                            RequestBody.fromContentProvider(
+                                    () -> new ByteArrayInputStream(content, 0, length),
+                                    length,
+                                    key.endsWith(".json") ? "application/json" : "application/octet-stream"));
         } catch (SdkException | UncheckedIOException e) {
             throw failure("write to", e);
         }
@@ -166,7 +171,8 @@ final class SdkBucket implements Bucket {
     public List<Item> list(String prefix) throws IOException {
         List<Item> items = new ArrayList<>();
         Set<String> tokens = new HashSet<>();
-        ListObjectsV2Request.Builder request = ListObjectsV2Request.builder().bucket(url.bucket()).prefix(root + prefix);
+        ListObjectsV2Request.Builder request =
+                ListObjectsV2Request.builder().bucket(url.bucket()).prefix(root + prefix);
         try {
             while (true) {
                 ListObjectsV2Response page = client().listObjectsV2(request.build());
@@ -209,15 +215,17 @@ final class SdkBucket implements Bucket {
     }
 
     private static String code(S3Exception e) {
-        return e.awsErrorDetails() == null ? "" : Objects.requireNonNullElse(e.awsErrorDetails().errorCode(), "");
+        return e.awsErrorDetails() == null
+                ? ""
+                : Objects.requireNonNullElse(e.awsErrorDetails().errorCode(), "");
     }
 
     /** The cause is left out, because a server's error text can repeat the request's credentials. */
     private IOException failure(String action, RuntimeException e) {
         String reason = (e instanceof S3Exception response ? describe(response) : describeTransport(e))
                 .replaceAll("\\p{Cntrl}", "?");
-        return new IOException(
-                "cannot " + action + " " + url + ": " + reason.substring(0, Math.min(reason.length(), MAX_REASON_CHARS)));
+        return new IOException("cannot " + action + " " + url + ": "
+                + reason.substring(0, Math.min(reason.length(), MAX_REASON_CHARS)));
     }
 
     private static String describe(S3Exception e) {
@@ -227,13 +235,14 @@ final class SdkBucket implements Bucket {
             case "RequestTimeTooSkewed" -> "the server's clock differs from this host's. Synchronize the clocks";
             case "PermanentRedirect", "AuthorizationHeaderMalformed" ->
                 "the server responded " + status + ". Check the bucket's region";
-            default -> switch (e.statusCode()) {
-                case HttpURLConnection.HTTP_UNAUTHORIZED, HttpURLConnection.HTTP_FORBIDDEN ->
-                    "access was denied (" + status + "). Check the credentials and the bucket's policy";
-                case TOO_MANY_REQUESTS, HttpURLConnection.HTTP_UNAVAILABLE ->
-                    "the server is throttling requests or is unavailable (" + status + ")";
-                default -> "the server responded " + status;
-            };
+            default ->
+                switch (e.statusCode()) {
+                    case HttpURLConnection.HTTP_UNAUTHORIZED, HttpURLConnection.HTTP_FORBIDDEN ->
+                        "access was denied (" + status + "). Check the credentials and the bucket's policy";
+                    case TOO_MANY_REQUESTS, HttpURLConnection.HTTP_UNAVAILABLE ->
+                        "the server is throttling requests or is unavailable (" + status + ")";
+                    default -> "the server responded " + status;
+                };
         };
     }
 

@@ -1,13 +1,14 @@
 package dev.stardust.chunk.s3;
 
-import java.net.URI;
 import dev.stardust.chunk.file.BulkInputStream;
-import java.util.concurrent.CompletableFuture;
 import dev.stardust.chunk.http.HttpAccess;
-import java.net.HttpURLConnection;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.TimeUnit;
 import software.amazon.awssdk.http.AbortableInputStream;
 import software.amazon.awssdk.http.ExecutableHttpRequest;
@@ -17,7 +18,6 @@ import software.amazon.awssdk.http.SdkHttpClient;
 import software.amazon.awssdk.http.SdkHttpRequest;
 import software.amazon.awssdk.http.SdkHttpResponse;
 
-import java.util.concurrent.ForkJoinPool;
 /** Sends the SDK's requests through {@link HttpAccess}, so that its proxy and certificate rules apply. */
 final class SdkTransport implements SdkHttpClient {
     private static final int CONNECT_TIMEOUT_MS = 5_000;
@@ -83,14 +83,15 @@ final class SdkTransport implements SdkHttpClient {
             });
             if (request.contentStreamProvider().isPresent()) {
                 http.setDoOutput(true);
-                http.setFixedLengthStreamingMode(
-                        Long.parseLong(head.firstMatchingHeader("Content-Length").orElse("0")));
+                http.setFixedLengthStreamingMode(Long.parseLong(
+                        head.firstMatchingHeader("Content-Length").orElse("0")));
             }
         }
 
         private void send(InputStream body) throws IOException {
             byte[] buffer = new byte[STEP_BYTES];
-            try (body; OutputStream out = connection.getOutputStream()) {
+            try (body;
+                    OutputStream out = connection.getOutputStream()) {
                 for (int count = body.read(buffer); count >= 0; count = body.read(buffer)) {
                     // Sockets have no write timeout.
                     CompletableFuture<Void> written = new CompletableFuture<>();

@@ -1,9 +1,10 @@
 package dev.stardust.chunk.s3;
 
 import dev.stardust.cluster.protocol.Causes;
-import java.util.concurrent.Executor;
 import java.io.IOException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
+
 /** Runs a limited number of blocking transfers at a time, and starts none after the first failure. */
 final class Transfers implements AutoCloseable {
     private final Executor threads;

@@ -1,20 +1,21 @@
 package dev.stardust.chunk.s3;
 
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.store.ChunkLocation;
+import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.store.ChunkLocation;
 import dev.stardust.chunk.store.ChunkStore;
-import java.util.stream.Collectors;
-import java.util.HashSet;
+import dev.stardust.chunk.store.SegmentDirectory;
 import java.io.IOException;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.Predicate;
-import dev.stardust.chunk.store.SegmentDirectory;
 import java.util.Set;
-import dev.stardust.chunk.chunk.StoredChunk;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+
 /**
  * Uploads this host's chunks that the bucket lacks. The chunk store itself is the queue, so a crash loses nothing.
  *
@@ -79,7 +80,8 @@ final class Uploader implements AutoCloseable {
             return;
         }
         boolean changed = store.stats().storedBytes() != backlog.storeBytes();
-        boolean busy = changed || queuedBytes() > 0 || losses != repository.index().losses();
+        boolean busy =
+                changed || queuedBytes() > 0 || losses != repository.index().losses();
         if (backlog.own() == 0) {
             lingersSinceMs = startMs;
         }
@@ -94,7 +96,8 @@ final class Uploader implements AutoCloseable {
         Predicate<ChunkId> isOwn = node.firstOwnerTest();
         scan(isOwn);
         if (backlog.others() > 0
-                && (startMs - Math.max(waitsSinceMs, othersUploadedMs) > TAKE_OVER_MS || startMs - waitsSinceMs > MAX_WAIT_MS)) {
+                && (startMs - Math.max(waitsSinceMs, othersUploadedMs) > TAKE_OVER_MS
+                        || startMs - waitsSinceMs > MAX_WAIT_MS)) {
             upload(id -> true, isOwn);
             waitsSinceMs = nowMs();
         } else if (backlog.own() >= PackFormat.MAX_BYTES
@@ -154,11 +157,14 @@ final class Uploader implements AutoCloseable {
         if (closed) {
             throw new IOException("the node is shutting down");
         }
-        return uploadedSegments.contains(segment) ? List.of() : store.mover().select(segment, repository.index()::needsUpload);
+        return uploadedSegments.contains(segment)
+                ? List.of()
+                : store.mover().select(segment, repository.index()::needsUpload);
     }
 
     private void upload(Predicate<ChunkId> selected, Predicate<ChunkId> isOwn) throws IOException {
-        try (PackWriter packs = new PackWriter(repository); IdTable added = new IdTable()) {
+        try (PackWriter packs = new PackWriter(repository);
+                IdTable added = new IdTable()) {
             writer = packs;
             for (int segment : store.segmentNumbers()) {
                 for (ChunkId id : missingFrom(segment)) {

@@ -198,7 +198,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
             if (lookup.touchIfPresent(chunk.id())) {
                 return 0;
             }
-            ChunkCodec.decode(chunk);
+            ChunkCodec.verify(chunk);
             return ledger.append(chunk, lookup::touchIfPresent);
         } finally {
             leave();

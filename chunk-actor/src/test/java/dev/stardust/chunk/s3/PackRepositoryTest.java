@@ -1,32 +1,34 @@
 package dev.stardust.chunk.s3;
 
-import org.junit.jupiter.api.AfterEach;
-import java.util.ArrayList;
-import java.util.Arrays;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.stardust.chunk.chunk.Blake3;
-import java.nio.ByteBuffer;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.crypto.DataKey;
-import java.util.HashMap;
-import java.util.HexFormat;
+import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.ops.resource.Uploads.State;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
-import java.nio.charset.StandardCharsets;
-import dev.stardust.ops.resource.Uploads.State;
-import dev.stardust.chunk.chunk.StoredChunk;
-import org.junit.jupiter.api.Test;
 import java.util.TreeMap;
-import static org.junit.jupiter.api.Assertions.assertThrows;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertFalse;
-import dev.stardust.chunk.manifest.Progress;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
 class PackRepositoryTest {
     private static final String BACKUP = "20260102-030405-006";
     private static final DataKey KEY = new DataKey(new byte[DataKey.BYTES]);
@@ -66,12 +68,18 @@ class PackRepositoryTest {
     }
 
     private void backUp(List<ChunkId> ids) throws IOException {
-        new BackupStore(repository).create(BACKUP, new BucketBackup(List.of(), ids, "state"),
-                missing -> missing.stream().map(chunks::get).toList(), fence, Progress.NONE);
+        new BackupStore(repository)
+                .create(
+                        BACKUP,
+                        new BucketBackup(List.of(), ids, "state"),
+                        missing -> missing.stream().map(chunks::get).toList(),
+                        fence,
+                        Progress.NONE);
     }
 
     private long collect(List<ChunkId> live) throws IOException {
-        return BucketCollection.begin("id", fence, () -> {}).sweep(repository, (pieces, needed) -> live.forEach(needed), repository::fetch);
+        return BucketCollection.begin("id", fence, () -> {})
+                .sweep(repository, (pieces, needed) -> live.forEach(needed), repository::fetch);
     }
 
     private void assertReadable(List<ChunkId> ids) throws IOException {
@@ -85,10 +93,12 @@ class PackRepositoryTest {
         for (String suffix : List.of(".plain", ".enc")) {
             bucket.objects.clear();
             try (InputStream in = getClass().getResourceAsStream("/bucket-objects.txt")) {
-                new String(in.readAllBytes(), StandardCharsets.US_ASCII).lines()
+                new String(in.readAllBytes(), StandardCharsets.US_ASCII)
+                        .lines()
                         .map(line -> line.split(" "))
                         .filter(object -> object[0].endsWith(suffix))
-                        .forEach(object -> bucket.objects.put(object[0], HexFormat.of().parseHex(object[1])));
+                        .forEach(object ->
+                                bucket.objects.put(object[0], HexFormat.of().parseHex(object[1])));
             }
             BucketBackup backup = new BackupStore(repository).read(BACKUP);
             assertEquals("state", backup.state());
@@ -128,7 +138,8 @@ class PackRepositoryTest {
 
     @Test
     void collectionKeepsRootsBackupsAndForeignObjects() throws IOException {
-        List<String> foreign = List.of("blobs/published", "clusters/c/packs/notes", "clusters/c2/packs/" + "0".repeat(32) + "-1.plain");
+        List<String> foreign = List.of(
+                "blobs/published", "clusters/c/packs/notes", "clusters/c2/packs/" + "0".repeat(32) + "-1.plain");
         foreign.forEach(name -> bucket.objects.put(name, new byte[1]));
         List<ChunkId> ids = upload(10, 1_000);
         backUp(ids.subList(0, 2));
@@ -161,7 +172,9 @@ class PackRepositoryTest {
     void collectionEncryptsContentAndIds() throws IOException {
         List<ChunkId> ids = upload(2, 8);
         backUp(ids);
-        String content = StandardCharsets.ISO_8859_1.decode(chunks.get(ids.get(0)).bytes().duplicate()).toString();
+        String content = StandardCharsets.ISO_8859_1
+                .decode(chunks.get(ids.get(0)).bytes().duplicate())
+                .toString();
         String id = new String(ids.get(0).toBytes(), 0, 8, StandardCharsets.ISO_8859_1);
         assertTrue(bucket.contains(content) && bucket.contains(id) && repository.plainBytes() > 0);
         key = Optional.of(KEY);
@@ -169,7 +182,9 @@ class PackRepositoryTest {
         assertFalse(bucket.contains(content) || bucket.contains(id) || repository.plainBytes() > 0);
         assertReadable(ids);
         key = Optional.of(DataKey.generate());
-        assertTrue(assertThrows(IOException.class, () -> new BackupStore(repository).read(BACKUP)).getMessage().contains("--recovery-key"));
+        assertTrue(assertThrows(IOException.class, () -> new BackupStore(repository).read(BACKUP))
+                .getMessage()
+                .contains("--recovery-key"));
     }
 
     /** Never excludes anybody. BucketSimulation covers concurrency. */
@@ -196,7 +211,8 @@ class PackRepositoryTest {
         private final List<Integer> ranges = new ArrayList<>();
 
         boolean contains(String bytes) {
-            return objects.values().stream().anyMatch(object -> new String(object, StandardCharsets.ISO_8859_1).contains(bytes));
+            return objects.values().stream()
+                    .anyMatch(object -> new String(object, StandardCharsets.ISO_8859_1).contains(bytes));
         }
 
         @Override
@@ -222,7 +238,10 @@ class PackRepositoryTest {
 
         @Override
         public List<Item> list(String prefix) {
-            return objects.keySet().stream().filter(name -> name.startsWith(prefix)).map(name -> new Item(name, objects.get(name).length)).toList();
+            return objects.keySet().stream()
+                    .filter(name -> name.startsWith(prefix))
+                    .map(name -> new Item(name, objects.get(name).length))
+                    .toList();
         }
 
         @Override

@@ -1,20 +1,20 @@
 package dev.stardust.ops.cli;
 
-import java.io.PrintStream;
-import java.util.ArrayList;
+import dev.stardust.chunk.file.ProcessContext;
 import dev.stardust.chunk.s3.BucketUrl;
 import dev.stardust.ops.resource.Buckets;
-import java.util.concurrent.Callable;
 import dev.stardust.ops.resource.Clusters;
-import java.util.stream.Collectors;
-import java.util.List;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Parameters;
+import java.io.PrintStream;
 import java.io.PrintWriter;
-import dev.stardust.chunk.file.ProcessContext;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
 /** The {@code stardust cluster} subcommands for backups in buckets, and for the buckets that the cluster uses. */
 final class BucketCommands {
@@ -38,16 +38,22 @@ final class BucketCommands {
 
     static void backUp(ApiClient client, String url, boolean partial) {
         Buckets.BackupResult done = Jobs.run(
-                client, Buckets.BACKUP, new Buckets.BackupRequest(completeUrl(url), partial), "backing up", soFar -> {});
+                client,
+                Buckets.BACKUP,
+                new Buckets.BackupRequest(completeUrl(url), partial),
+                "backing up",
+                soFar -> {});
         warn(done.warnings());
-        CliContext.current().out().println("backup " + done.name() + ": " + Units.bytes(done.bytes()) + " of data, "
-                + Units.bytes(done.uploadedBytes()) + " uploaded");
+        CliContext.current()
+                .out()
+                .println("backup " + done.name() + ": " + Units.bytes(done.bytes()) + " of data, "
+                        + Units.bytes(done.uploadedBytes()) + " uploaded");
     }
 
     /** Prints the content of a backup, and returns its name. */
     static String previewRestore(ApiClient client, String url, String backup) {
-        Buckets.RestoreResult plan =
-                Jobs.result(client, Buckets.RESTORE, new Buckets.RestoreRequest(completeUrl(url), backup, false, false), "");
+        Buckets.RestoreResult plan = Jobs.result(
+                client, Buckets.RESTORE, new Buckets.RestoreRequest(completeUrl(url), backup, false, false), "");
         PrintStream out = CliContext.current().out();
         out.println("backup " + plan.name() + " of cluster " + plan.cluster());
         out.println(plan.counts().entrySet().stream()
@@ -61,22 +67,36 @@ final class BucketCommands {
     }
 
     static void restore(ApiClient client, String url, String backup, boolean waits) {
-        Jobs.run(client, Buckets.RESTORE, new Buckets.RestoreRequest(completeUrl(url), backup, true, waits), "downloading", soFar -> {});
-        CliContext.current().out().println(waits
-                ? "restored, and all data is downloaded"
-                : "restored; the remaining data is downloaded in the background: see 'stardust cluster buckets ls'");
+        Jobs.run(
+                client,
+                Buckets.RESTORE,
+                new Buckets.RestoreRequest(completeUrl(url), backup, true, waits),
+                "downloading",
+                soFar -> {});
+        CliContext.current()
+                .out()
+                .println(
+                        waits
+                                ? "restored, and all data is downloaded"
+                                : "restored; the remaining data is downloaded in the background: see 'stardust cluster buckets ls'");
     }
 
     private static void warn(List<String> warnings) {
         warnings.forEach(line -> CliContext.current().err().println("warning: " + Printable.of(line)));
     }
 
-    @Command(name = "backups", mixinStandardHelpOptions = true, description = "List and remove the backups in a bucket.",
+    @Command(
+            name = "backups",
+            mixinStandardHelpOptions = true,
+            description = "List and remove the backups in a bucket.",
             footer = "stardust cluster backups ls s3://acme/prod",
             subcommands = {ListBackups.class, RemoveBackups.class})
     static final class BackupGroup {}
 
-    @Command(name = "ls", mixinStandardHelpOptions = true, description = "List the backups in a bucket, oldest first.",
+    @Command(
+            name = "ls",
+            mixinStandardHelpOptions = true,
+            description = "List the backups in a bucket, oldest first.",
             footer = "stardust cluster backups ls s3://acme/prod")
     static final class ListBackups extends ResultCommand<Buckets.StoredBackup[]> {
         @Parameters(paramLabel = "URL", description = URL_HELP)
@@ -97,8 +117,13 @@ final class BucketCommands {
         }
     }
 
-    @Command(name = "rm", mixinStandardHelpOptions = true,
-            description = {"Remove backups of this cluster from a bucket.", "The next garbage collection frees their data."},
+    @Command(
+            name = "rm",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Remove backups of this cluster from a bucket.",
+                "The next garbage collection frees their data."
+            },
             footer = {"stardust cluster backups rm s3://acme/prod --keep-last 7"})
     static final class RemoveBackups implements Callable<Integer> {
         @Mixin
@@ -110,13 +135,17 @@ final class BucketCommands {
         @Parameters(index = "1..*", paramLabel = "NAME", description = "Backups to remove.")
         private List<String> names = new ArrayList<>();
 
-        @Option(names = "--keep-last", paramLabel = "N", description = "Remove all backups but the latest N, instead of named ones.")
+        @Option(
+                names = "--keep-last",
+                paramLabel = "N",
+                description = "Remove all backups but the latest N, instead of named ones.")
         private Integer keepLast;
 
         @Override
         public Integer call() {
             if (names.isEmpty() == (keepLast == null) || (keepLast != null && keepLast < 1)) {
-                throw new CliException(CliException.USAGE, "either name the backups to remove, or pass --keep-last with 1 or more");
+                throw new CliException(
+                        CliException.USAGE, "either name the backups to remove, or pass --keep-last with 1 or more");
             }
             ApiClient client = node.client();
             for (String name : keepLast == null ? names : expired(client)) {
@@ -137,12 +166,17 @@ final class BucketCommands {
         }
     }
 
-    @Command(name = "buckets", mixinStandardHelpOptions = true, description = "List and detach the buckets that the cluster uses.",
+    @Command(
+            name = "buckets",
+            mixinStandardHelpOptions = true,
+            description = "List and detach the buckets that the cluster uses.",
             footer = "stardust cluster buckets ls",
             subcommands = {ListBuckets.class, Detach.class})
     static final class BucketGroup {}
 
-    @Command(name = "ls", mixinStandardHelpOptions = true,
+    @Command(
+            name = "ls",
+            mixinStandardHelpOptions = true,
             description = "List the cluster's buckets and the progress of downloads.",
             footer = "stardust cluster buckets ls")
     static final class ListBuckets extends ResultCommand<Buckets.UsedBucket[]> {
@@ -155,14 +189,22 @@ final class BucketCommands {
         void show(PrintWriter out, Buckets.UsedBucket[] buckets) {
             TextTable table = new TextTable("URL", "ROLE", "PROBLEM");
             for (Buckets.UsedBucket bucket : buckets) {
-                table.row(bucket.name(), bucket.role() + (bucket.percent() == null ? "" : " (" + bucket.percent() + "%)"), bucket.problem());
+                table.row(
+                        bucket.name(),
+                        bucket.role() + (bucket.percent() == null ? "" : " (" + bucket.percent() + "%)"),
+                        bucket.problem());
             }
             table.print(out);
         }
     }
 
-    @Command(name = "detach", mixinStandardHelpOptions = true,
-            description = {"Stop using a bucket.", "The chunks of a former L4 or of an unfinished restore are downloaded first. Nothing in the bucket is deleted."},
+    @Command(
+            name = "detach",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Stop using a bucket.",
+                "The chunks of a former L4 or of an unfinished restore are downloaded first. Nothing in the bucket is deleted."
+            },
             footer = "stardust cluster buckets detach s3://acme/prod")
     static final class Detach implements Callable<Integer> {
         @Mixin

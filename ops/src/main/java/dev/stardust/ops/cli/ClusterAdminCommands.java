@@ -112,14 +112,19 @@ final class ClusterAdminCommands {
         @Parameters(
                 paramLabel = "FILE",
                 arity = "0..1",
-description = "Backup file to write. An existing file is replaced only if it is empty or a backup.")
+                description = "Backup file to write. An existing file is replaced only if it is empty or a backup.")
         private Path file;
 
-        @Option(names = "--to", paramLabel = "URL", description = "Back up to s3://BUCKET/PREFIX. Append ?endpoint=URL or ?region=REGION (default:"
-                + " $AWS_ENDPOINT_URL, $AWS_REGION).")
+        @Option(
+                names = "--to",
+                paramLabel = "URL",
+                description = "Back up to s3://BUCKET/PREFIX. Append ?endpoint=URL or ?region=REGION (default:"
+                        + " $AWS_ENDPOINT_URL, $AWS_REGION).")
         private String bucket;
 
-        @Option(names = "--partial", description = "With --to, skip VMs and volumes that cannot be read, such as those of a dead host.")
+        @Option(
+                names = "--partial",
+                description = "With --to, skip VMs and volumes that cannot be read, such as those of a dead host.")
         private boolean partial;
 
         @Override
@@ -131,6 +136,7 @@ description = "Backup file to write. An existing file is replaced only if it is 
                 BucketCommands.backUp(node.client(), bucket, partial);
                 return 0;
             }
+            CliContext.current().requirePlainJvm();
             if (file.toString().equals("-") || (Files.isRegularFile(file) && Files.size(file) > 0 && !isBackup(file))) {
                 throw new CliException(
                         CliException.USAGE,
@@ -225,11 +231,15 @@ description = "Backup file to write. An existing file is replaced only if it is 
 
         private void confirm() throws IOException {
             if (!yes && !Confirmation.isGiven("Continue?")) {
-                throw new CliException(CliException.REFUSED, "cancelled, nothing was changed: pass --yes to skip the confirmation");
+                throw new CliException(
+                        CliException.REFUSED, "cancelled, nothing was changed: pass --yes to skip the confirmation");
             }
         }
 
         int restoreFromBucket(String url, String backup, boolean waits) throws IOException {
+            if (!yes) {
+                CliContext.current().requirePlainJvm(); // The confirmation reads the terminal.
+            }
             ApiClient client = node.client();
             String name = BucketCommands.previewRestore(client, url, backup);
             if (!dryRun) {
@@ -294,8 +304,12 @@ description = "Backup file to write. An existing file is replaced only if it is 
     @Command(
             name = "restore",
             mixinStandardHelpOptions = true,
-            description = {"Restore a backup from a bucket or from a file.", "A backup from a bucket is added to a new cluster, and its VMs start while the data is still being downloaded.", "A backup file replaces the state of the cluster that wrote it. Running VMs keep running."},
- footer = {"stardust cluster restore --from s3://acme/prod", "stardust cluster restore cluster.backup"})
+            description = {
+                "Restore a backup from a bucket or from a file.",
+                "A backup from a bucket is added to a new cluster, and its VMs start while the data is still being downloaded.",
+                "A backup file replaces the state of the cluster that wrote it. Running VMs keep running."
+            },
+            footer = {"stardust cluster restore --from s3://acme/prod", "stardust cluster restore cluster.backup"})
     static final class Restore extends RebuildCommand {
         @Parameters(paramLabel = "FILE", arity = "0..1", description = "Backup file from 'stardust cluster backup'.")
         private Path file;
@@ -307,11 +321,17 @@ description = "Backup file to write. An existing file is replaced only if it is 
                         + " the backup into this data directory, and the node restores it at its next start.")
         private Path data;
 
-        @Option(names = "--from", paramLabel = "URL", description = "Restore from s3://BUCKET/PREFIX. Append ?endpoint=URL or ?region=REGION (default:"
-                + " $AWS_ENDPOINT_URL, $AWS_REGION).")
+        @Option(
+                names = "--from",
+                paramLabel = "URL",
+                description = "Restore from s3://BUCKET/PREFIX. Append ?endpoint=URL or ?region=REGION (default:"
+                        + " $AWS_ENDPOINT_URL, $AWS_REGION).")
         private String bucket;
 
-        @Option(names = "--backup", paramLabel = "NAME", description = "With --from, restore this backup (default: the latest).")
+        @Option(
+                names = "--backup",
+                paramLabel = "NAME",
+                description = "With --from, restore this backup (default: the latest).")
         private String name;
 
         @Option(names = "--wait", description = "With --from, wait until all data is downloaded.")
@@ -323,8 +343,11 @@ description = "Backup file to write. An existing file is replaced only if it is 
                 return restoreFromBucket(bucket, name, waits);
             }
             if (file == null || looksLikeBucket(file) || bucket != null || name != null || waits) {
-                throw new CliException(CliException.USAGE, "pass either FILE [--data DIR] or --from s3://BUCKET/PREFIX [--backup NAME] [--wait]");
+                throw new CliException(
+                        CliException.USAGE,
+                        "pass either FILE [--data DIR] or --from s3://BUCKET/PREFIX [--backup NAME] [--wait]");
             }
+            CliContext.current().requirePlainJvm();
             if (!Files.isRegularFile(file)) {
                 throw new CliException(CliException.NOT_FOUND, "there is no file " + file + ": check the path");
             }

@@ -14,7 +14,8 @@ final class ResidentCommands {
             """
             attach, balloon, base, clone, deploy, deployment, device, df, drain, events, exec, explain, gc, help, inspect, job, kill,
             logs, memory, migrate, plan, port, prune, ps, rebalance, reset, restart, rm, run, start, stats, stop, tier, top,
-            update, validate, wait, cluster set, cluster status, image history, image ls, image pull, image rm,
+            update, validate, wait, cluster backup, cluster backups, cluster buckets, cluster restore,
+            cluster set, cluster status, image history, image ls, image pull, image rm,
             image tag, kernel ls,
             node drain, node inspect, node label, node ls, node ready, snapshot create, snapshot diff, snapshot inspect,
             snapshot ls, snapshot protect, snapshot prune, snapshot restore, snapshot rm, snapshot unprotect,

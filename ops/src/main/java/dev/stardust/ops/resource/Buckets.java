@@ -2,31 +2,39 @@ package dev.stardust.ops.resource;
 
 import java.util.List;
 import java.util.Map;
+
 /**
  * The API operations for S3 buckets: backups with all data, and the buckets that the cluster uses. A URL has the form
  * {@code s3://BUCKET/PREFIX?endpoint=URL} or {@code s3://BUCKET/PREFIX?region=REGION}. The nodes have the credentials.
  */
 public final class Buckets {
     public static final Operation<BackupRequest, BackupResult> BACKUP = Operation.post(
-                    "/cluster/backups", BackupRequest.class, BackupResult.class,
+                    "/cluster/backups",
+                    BackupRequest.class,
+                    BackupResult.class,
                     "Back up the cluster with its data to a bucket. Only chunks that the bucket lacks are uploaded.")
             .asJob();
     public static final Operation<Void, StoredBackup[]> BACKUPS = Operation.get(
                     "/cluster/backups", StoredBackup[].class, "List the backups in the bucket ?url=URL, oldest first.")
             .withParameter("url", String.class);
     public static final Operation<Void, Named> REMOVE_BACKUP = Operation.delete(
-                    "/cluster/backups/{backup}", Named.class,
+                    "/cluster/backups/{backup}",
+                    Named.class,
                     "Delete one of this cluster's backups from the bucket ?url=URL. Garbage collection frees its data.")
             .withParameter("url", String.class);
     public static final Operation<RestoreRequest, RestoreResult> RESTORE = Operation.post(
-                    "/cluster/restore", RestoreRequest.class, RestoreResult.class,
+                    "/cluster/restore",
+                    RestoreRequest.class,
+                    RestoreResult.class,
                     "Restore a backup from a bucket into this cluster. Unless 'confirmed' is true, only report what"
                             + " would be restored.")
             .asJob();
     public static final Operation<Void, UsedBucket[]> LIST =
             Operation.get("/cluster/buckets", UsedBucket[].class, "List the buckets that the cluster uses.");
     public static final Operation<DetachRequest, Named> DETACH = Operation.post(
-                    "/cluster/buckets/detach", DetachRequest.class, Named.class,
+                    "/cluster/buckets/detach",
+                    DetachRequest.class,
+                    Named.class,
                     "Download the chunks that only a bucket may have, and stop using the bucket.")
             .asJob()
             .withoutGcHold();

@@ -1,30 +1,31 @@
 package dev.stardust.ops.routes;
 
-import java.util.ArrayList;
 import dev.stardust.cluster.protocol.Causes;
-import java.time.temporal.ChronoUnit;
 import dev.stardust.cluster.protocol.ClusterException;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.CompletionStage;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.scheduler.placement.FailoverPlan;
-import java.time.Instant;
-import dev.stardust.vm.spec.Keeping;
-import dev.stardust.cluster.security.keys.KeyEntries;
-import dev.stardust.vm.catalog.Kind;
-import java.util.List;
-import java.util.Map;
-import dev.stardust.ops.member.Member;
-import dev.stardust.vm.catalog.Picture;
 import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.security.keys.KeyEntries;
+import dev.stardust.ops.member.Member;
+import dev.stardust.scheduler.placement.FailoverPlan;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.SpecChange;
-import java.util.TreeMap;
 import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.VolumeMount;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+
 /**
  * Stores the current content of all VM disks and volumes as chunks, and describes the cluster for a backup. A VM's disks
  * and volumes are from one point in time. Blocks; the caller must hold back garbage collection.
@@ -80,7 +81,8 @@ final class BackupCapture {
             if (!partial) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "cannot back up " + what + ": " + Causes.text(e) + ". To back up everything else, add --partial");
+                        "cannot back up " + what + ": " + Causes.text(e)
+                                + ". To back up everything else, add --partial");
             }
             warnings.add("the backup lacks " + what + ": " + Causes.text(e));
         }
@@ -88,7 +90,9 @@ final class BackupCapture {
 
     private void saveVm(String name, VmEntry vm) {
         Picture now = current();
-        boolean runs = await(member.hostDesk().look(now.requireAlive(name), name)).filter(VmView::toRun).isPresent();
+        boolean runs = await(member.hostDesk().look(now.requireAlive(name), name))
+                .filter(VmView::toRun)
+                .isPresent();
         ResolvedSpec saved = saveDisks(now, vm.spec());
         for (VolumeMount mount : saved.extras().volumes()) {
             // A stopped VM may share its volume with a running one.
@@ -99,21 +103,29 @@ final class BackupCapture {
         if (runs && vm.spec().extras().folders().isEmpty()) {
             VmEntry moved = FailoverPlan.onSavedDisks(vm, saved).confirmed();
             // The volumes are restored before their VMs.
-            vms.put(name, moved.with(moved.spec().withVolumes(
-                    moved.spec().extras().volumes().stream().map(mount -> mount.now(null)).toList())));
+            vms.put(
+                    name,
+                    moved.with(moved.spec()
+                            .withVolumes(moved.spec().extras().volumes().stream()
+                                    .map(mount -> mount.now(null))
+                                    .toList())));
         } else {
             addSnapshot(SpecChange.namingImages(saved, vm), runs ? "mounts a host directory" : "is not running");
         }
     }
 
     private ResolvedSpec saveDisks(Picture now, ResolvedSpec vm) {
-        if (vm.disks().isEmpty() && vm.extras().volumes().isEmpty() && vm.extras().persistentMemory() == null) {
+        if (vm.disks().isEmpty()
+                && vm.extras().volumes().isEmpty()
+                && vm.extras().persistentMemory() == null) {
             return vm.booting();
         }
         try {
-            return await(member.snapshots().keep(now, vm.name(), new Keeping(vm.linux() != null, true, 0))).spec();
+            return await(member.snapshots().keep(now, vm.name(), new Keeping(vm.linux() != null, true, 0)))
+                    .spec();
         } catch (CompletionException e) {
-            ResolvedSpec saved = await(member.snapshots().keep(now, vm.name(), new Keeping(false, true, 0))).spec();
+            ResolvedSpec saved = await(member.snapshots().keep(now, vm.name(), new Keeping(false, true, 0)))
+                    .spec();
             warnings.add("VM " + vm.name() + " did not flush its file systems, so its latest writes may be missing");
             return saved;
         }
@@ -123,7 +135,9 @@ final class BackupCapture {
     private void addSnapshot(ResolvedSpec vm, String reason) {
         String stem = vm.name().substring(0, Math.min(vm.name().length(), SNAPSHOT_STEM_CHARS)) + "-backup";
         String name = stem;
-        for (int n = 2; entries.containsKey(Kind.SNAPSHOTS.key(name)) || entries.containsKey(Kind.BASES.key(name)); n++) {
+        for (int n = 2;
+                entries.containsKey(Kind.SNAPSHOTS.key(name)) || entries.containsKey(Kind.BASES.key(name));
+                n++) {
             name = stem + "-" + n;
         }
         String made = Instant.now().truncatedTo(ChronoUnit.MILLIS).toString();
@@ -136,9 +150,12 @@ final class BackupCapture {
     private void saveVolume(String name) {
         Picture now = current();
         VolumeEntry volume = VolumeRoutes.find(now, name);
-        addVolume(now, name, volume.unfilled() != null
-                ? volume.origin()
-                : await(contents.read(now, name)).content());
+        addVolume(
+                now,
+                name,
+                volume.unfilled() != null
+                        ? volume.origin()
+                        : await(contents.read(now, name)).content());
     }
 
     private void addVolume(Picture now, String name, String content) {

@@ -1,42 +1,43 @@
 package dev.stardust.ops.routes;
 
-import java.util.ArrayList;
 import dev.stardust.chunk.s3.BucketEntry;
-import dev.stardust.ops.resource.Buckets;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.security.keys.KeyEntries;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Buckets;
+import dev.stardust.scheduler.actor.Deploy;
+import dev.stardust.scheduler.actor.DeployOptions;
+import dev.stardust.scheduler.actor.Leader;
+import dev.stardust.vm.actor.VolumeOrder;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.spec.VolumeMount;
+import java.io.IOException;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import dev.stardust.scheduler.actor.DeployOptions;
-import dev.stardust.cluster.protocol.ErrorCode;
-import java.util.HashMap;
-import java.io.IOException;
-import dev.stardust.cluster.security.keys.KeyEntries;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.scheduler.actor.Leader;
-import java.util.List;
-import java.util.Map;
-import dev.stardust.ops.member.Member;
-import java.util.Objects;
-import dev.stardust.cluster.registry.Op;
-import java.util.Optional;
-import dev.stardust.vm.catalog.Picture;
-import java.util.function.Predicate;
-import dev.stardust.cluster.registry.RegistryState;
 import java.util.concurrent.Semaphore;
-import java.util.Set;
-import java.util.TreeMap;
-import java.util.TreeSet;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.catalog.VolumeEntry;
-import dev.stardust.vm.spec.VolumeMount;
-import dev.stardust.vm.actor.VolumeOrder;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.scheduler.actor.Deploy;
+import java.util.function.Predicate;
+
 /**
  * Adds the content of a backup to this cluster, and starts its VMs. Chunks are read from the bucket as they are needed.
  * Each step skips the objects that exist, so an interrupted restore can be repeated. Blocks.
@@ -87,20 +88,26 @@ final class BackupRestorer {
                 backup.keys(Kind.IMAGES, Kind.SNAPSHOTS, Kind.BASES, Kind.VOLUME_SNAPSHOTS, Kind.DEPLOYMENTS));
         backup.volumes().keySet().forEach(name -> keys.add(Kind.VOLUMES.key(name)));
         backup.vms().keySet().forEach(name -> keys.add(Kind.VMS.key(name)));
-        List<String> taken = keys.stream().filter(key -> state.get(key).isPresent()).limit(LISTED_CONFLICTS).toList();
+        List<String> taken = keys.stream()
+                .filter(key -> state.get(key).isPresent())
+                .limit(LISTED_CONFLICTS)
+                .toList();
         if (!taken.isEmpty()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "cannot restore backup " + source.backup() + ": this cluster already has " + String.join(", ", taken)
-                            + ". Remove them, or restore into a new cluster");
+                    "cannot restore backup " + source.backup() + ": this cluster already has "
+                            + String.join(", ", taken) + ". Remove them, or restore into a new cluster");
         }
     }
 
     void run() throws IOException {
         assignHosts();
         member.buckets().state().register(source);
-        await(member.catalog().change("starting a restore",
-                picture -> new Change<>(List.of(), List.of(Kind.SETTINGS.put(STARTED, source.backup())), null)));
+        await(member.catalog()
+                .change(
+                        "starting a restore",
+                        picture ->
+                                new Change<>(List.of(), List.of(Kind.SETTINGS.put(STARTED, source.backup())), null)));
         restoreEntries();
         Map<String, String> failures = new ConcurrentHashMap<>();
         backup.volumes().forEach((name, volume) -> {
@@ -113,8 +120,11 @@ final class BackupRestorer {
         startVms(vm -> vm.ruled().with() == null, CONCURRENT_STARTS, failures);
         startVms(vm -> vm.ruled().with() != null, 1, failures);
         if (!failures.isEmpty()) {
-            StringBuilder message = new StringBuilder("the backup was restored in part. Fix these problems, and run the command again:");
-            new TreeMap<>(failures).forEach((what, why) -> message.append('\n').append(what).append(": ").append(why));
+            StringBuilder message = new StringBuilder(
+                    "the backup was restored in part. Fix these problems, and run the command again:");
+            new TreeMap<>(failures)
+                    .forEach((what, why) ->
+                            message.append('\n').append(what).append(": ").append(why));
             throw new ClusterException(ErrorCode.REFUSED, message.toString());
         }
     }
@@ -122,53 +132,78 @@ final class BackupRestorer {
     /** Volumes that shared a host share one again, because a VM may use several of them. */
     private void assignHosts() {
         Picture picture = current();
-        List<String> usable = picture.living().stream().filter(id -> picture.find(Kind.DRAINS, id).isEmpty()).sorted().toList();
+        List<String> usable = picture.living().stream()
+                .filter(id -> picture.find(Kind.DRAINS, id).isEmpty())
+                .sorted()
+                .toList();
         if (usable.isEmpty()) {
             throw new ClusterException(ErrorCode.REFUSED, "all hosts are drained: run 'stardust node ready HOST'");
         }
         Set<String> names = new TreeSet<>();
-        backup.vms().values().stream().map(VmEntry::host).filter(name -> name != null && !name.isEmpty()).forEach(names::add);
+        backup.vms().values().stream()
+                .map(VmEntry::host)
+                .filter(name -> name != null && !name.isEmpty())
+                .forEach(names::add);
         backup.volumes().forEach((name, volume) -> {
             names.add(volume.entry().host());
-            picture.find(Kind.VOLUMES, name).ifPresent(restored -> hosts.put(volume.entry().host(), restored.host()));
+            picture.find(Kind.VOLUMES, name)
+                    .ifPresent(restored -> hosts.put(volume.entry().host(), restored.host()));
         });
-        usable.stream().filter(id -> names.contains(picture.hostName(id))).forEach(id -> hosts.putIfAbsent(picture.hostName(id), id));
+        usable.stream()
+                .filter(id -> names.contains(picture.hostName(id)))
+                .forEach(id -> hosts.putIfAbsent(picture.hostName(id), id));
         for (String name : names) {
-            hosts.putIfAbsent(name, Collections.min(usable, Comparator.comparingInt(id -> Collections.frequency(hosts.values(), id))));
+            hosts.putIfAbsent(
+                    name,
+                    Collections.min(usable, Comparator.comparingInt(id -> Collections.frequency(hosts.values(), id))));
         }
     }
 
     private void restoreEntries() {
-        List<String> keys = backup.entries().keySet().stream().filter(key -> hasKey || !key.startsWith(Kind.MEMORIES.key(""))).toList();
+        List<String> keys = backup.entries().keySet().stream()
+                .filter(key -> hasKey || !key.startsWith(Kind.MEMORIES.key("")))
+                .toList();
         for (int from = 0; from < keys.size(); from += ENTRIES_PER_CHANGE) {
             List<String> part = keys.subList(from, Math.min(keys.size(), from + ENTRIES_PER_CHANGE));
-            await(member.registry().change("restoring a backup", state -> new Change<>(
-                    part.stream().map(state::unchanged).toList(),
-                    part.stream()
-                            .filter(key -> state.get(key).isEmpty())
-                            .<Op>map(key -> new Op.Put(key, backup.entries().get(key)))
-                            .toList(),
-                    null)));
+            await(member.registry()
+                    .change(
+                            "restoring a backup",
+                            state -> new Change<>(
+                                    part.stream().map(state::unchanged).toList(),
+                                    part.stream()
+                                            .filter(key -> state.get(key).isEmpty())
+                                            .<Op>map(key -> new Op.Put(
+                                                    key, backup.entries().get(key)))
+                                            .toList(),
+                                    null)));
         }
     }
 
     /** The entry is unfilled, which keeps VMs away, until the host has the content. */
     private void restoreVolume(String name, BackupState.Volume saved) {
         VolumeEntry volume = saved.entry().movedTo(hosts.get(saved.entry().host()));
-        VolumeEntry unfilled = new VolumeEntry(volume.host(), volume.sizeMib(), saved.content(), true, volume.replicated());
+        VolumeEntry unfilled =
+                new VolumeEntry(volume.host(), volume.sizeMib(), saved.content(), true, volume.replicated());
         replaceVolume(name, null, unfilled);
         Picture picture = current();
         if (unfilled.equals(picture.volumes().get(name))) {
-            await(contents.send(picture, VolumeOrder.Verb.REPLACE, name, unfilled, saved.content())).reply().orThrow();
+            await(contents.send(picture, VolumeOrder.Verb.REPLACE, name, unfilled, saved.content()))
+                    .reply()
+                    .orThrow();
             replaceVolume(name, unfilled, volume);
         }
     }
 
     private void replaceVolume(String name, VolumeEntry expected, VolumeEntry next) {
-        await(member.catalog().change("restoring volume " + name, picture -> new Change<>(
-                List.of(picture.unchanged(Kind.VOLUMES, name)),
-                Objects.equals(expected, picture.volumes().get(name)) ? List.of(Kind.VOLUMES.put(name, next)) : List.of(),
-                null)));
+        await(member.catalog()
+                .change(
+                        "restoring volume " + name,
+                        picture -> new Change<>(
+                                List.of(picture.unchanged(Kind.VOLUMES, name)),
+                                Objects.equals(expected, picture.volumes().get(name))
+                                        ? List.of(Kind.VOLUMES.put(name, next))
+                                        : List.of(),
+                                null)));
     }
 
     /** Deploys each VM by itself, so that one failure does not roll back the others. */
@@ -196,10 +231,13 @@ final class BackupRestorer {
                         new ClusterException(ErrorCode.NOT_FOUND, "its volume " + mount.name() + " was not restored"));
             }
         }
-        VmEntry pinned = hosts.containsKey(saved.host()) ? saved.pinnedTo(picture.hostName(hosts.get(saved.host()))) : saved;
+        VmEntry pinned =
+                hosts.containsKey(saved.host()) ? saved.pinnedTo(picture.hostName(hosts.get(saved.host()))) : saved;
         VmEntry vm = hasKey ? pinned : pinned.with(pinned.spec().withRegions(null));
         Leader leader = member.leader();
-        return leader.decide("restoring a VM", replyTo -> Deploy.of("", List.of(vm), new DeployOptions(false, Set.of(), true), replyTo))
+        return leader.decide(
+                        "restoring a VM",
+                        replyTo -> Deploy.of("", List.of(vm), new DeployOptions(false, Set.of(), true), replyTo))
                 .thenCompose(decision -> leader.follow(decision, progress -> {}));
     }
 

@@ -1,22 +1,23 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.vm.catalog.TierPin;
 import dev.stardust.chunk.s3.BucketBackup;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Entry;
+import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Roots;
+import dev.stardust.vm.catalog.TierPin;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.spec.VolumeMount;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import dev.stardust.vm.catalog.Roots;
 import java.util.stream.Stream;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.catalog.VolumeEntry;
-import dev.stardust.vm.spec.VolumeMount;
-import dev.stardust.cluster.registry.Entry;
+
 /**
  * The description of a cluster in a backup to a bucket. It refers to hosts only by name, so it fits a new cluster.
  *
@@ -31,8 +32,18 @@ record BackupState(
         String keyId,
         List<String> warnings) {
     private static final List<Kind<?>> KINDS = List.of(
-            Kind.IMAGES, Kind.KERNELS, Kind.BASES, Kind.SNAPSHOTS, Kind.VOLUME_SNAPSHOTS, Kind.DEPLOYMENTS,
-            Kind.REVISIONS, Kind.QUOTAS, Kind.BOOT_CERTIFICATES, Kind.SIGNED_BUILDS, Kind.FIRST_READS, Kind.MEMORIES);
+            Kind.IMAGES,
+            Kind.KERNELS,
+            Kind.BASES,
+            Kind.SNAPSHOTS,
+            Kind.VOLUME_SNAPSHOTS,
+            Kind.DEPLOYMENTS,
+            Kind.REVISIONS,
+            Kind.QUOTAS,
+            Kind.BOOT_CERTIFICATES,
+            Kind.SIGNED_BUILDS,
+            Kind.FIRST_READS,
+            Kind.MEMORIES);
 
     /** A volume, whose entry has the name of its host, and the manifest of its content at the time of the backup. */
     record Volume(VolumeEntry entry, String content) {}
@@ -41,8 +52,9 @@ record BackupState(
     static boolean isPortable(String key) {
         return KINDS.stream().anyMatch(kind -> key.startsWith(kind.key("")))
                 || key.equals(Kind.SETTINGS.key(Kind.DEFAULT_KERNEL))
-|| key.startsWith(Kind.SETTINGS.key(TierPin.PREFIX))
-                || Stream.of(ClusterSetting.values()).anyMatch(setting -> key.equals(Kind.SETTINGS.key(setting.label())));
+                || key.startsWith(Kind.SETTINGS.key(TierPin.PREFIX))
+                || Stream.of(ClusterSetting.values())
+                        .anyMatch(setting -> key.equals(Kind.SETTINGS.key(setting.label())));
     }
 
     /** Parses and validates a backup's state, so that no unreadable entry reaches the cluster state. */
@@ -64,7 +76,8 @@ record BackupState(
         roots();
         entries.forEach(Kind::validate);
         if (!entries.keySet().stream().allMatch(BackupState::isPortable)
-                || !vms.entrySet().stream().allMatch(vm -> vm.getKey().equals(vm.getValue().spec().name()))
+                || !vms.entrySet().stream()
+                        .allMatch(vm -> vm.getKey().equals(vm.getValue().spec().name()))
                 || !Stream.concat(volumes.keySet().stream(), vms.keySet().stream())
                         .allMatch(name -> VolumeMount.wrongName(name).isEmpty())) {
             throw new IllegalArgumentException("invalid name");
@@ -98,7 +111,9 @@ record BackupState(
         Map<String, Integer> counts = new LinkedHashMap<>();
         counts.put("images", keys(Kind.IMAGES).size());
         counts.put("kernels", keys(Kind.KERNELS).size());
-        counts.put("snapshots", keys(Kind.SNAPSHOTS, Kind.BASES, Kind.VOLUME_SNAPSHOTS).size());
+        counts.put(
+                "snapshots",
+                keys(Kind.SNAPSHOTS, Kind.BASES, Kind.VOLUME_SNAPSHOTS).size());
         counts.put("volumes", volumes.size());
         counts.put("deployments", keys(Kind.DEPLOYMENTS).size());
         counts.put("vms", vms.size());

@@ -3,32 +3,33 @@ package dev.stardust.ops.routes;
 import dev.stardust.chunk.s3.BackupStore;
 import dev.stardust.chunk.s3.BucketBackup;
 import dev.stardust.chunk.s3.BucketEntry;
+import dev.stardust.chunk.s3.BucketEntry.Role;
 import dev.stardust.chunk.s3.BucketTier;
 import dev.stardust.chunk.s3.BucketUrl;
-import dev.stardust.ops.resource.Buckets;
 import dev.stardust.cluster.protocol.ClusterException;
-import java.util.Collections;
-import java.util.Comparator;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.ops.api.Call;
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.FileWork;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Buckets;
+import dev.stardust.ops.resource.Named;
 import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
 import java.io.IOException;
 import java.time.Instant;
-import dev.stardust.ops.api.Job;
-import dev.stardust.vm.catalog.Kind;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.resource.Named;
-import dev.stardust.ops.api.Routes;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.chunk.s3.BucketEntry.Role;
-import dev.stardust.ops.api.Call;
+
 /** Handles the API requests for backups in buckets, and for the buckets that the cluster uses. */
 final class BucketRoutes {
     private final Supplier<Member> node;
@@ -42,9 +43,12 @@ final class BucketRoutes {
 
     void addTo(Routes routes) {
         routes.on(Buckets.BACKUP, call -> inOwnThread(() -> backUp(call.body(), call.job())))
-                .on(Buckets.BACKUPS, call -> inOwnThread(() -> backupsIn(url(call)).stream()
-                        .map(backup -> new Buckets.StoredBackup(backup.name(), backup.cluster(), backup.encrypted()))
-                        .toArray(Buckets.StoredBackup[]::new)))
+                .on(
+                        Buckets.BACKUPS,
+                        call -> inOwnThread(() -> backupsIn(url(call)).stream()
+                                .map(backup ->
+                                        new Buckets.StoredBackup(backup.name(), backup.cluster(), backup.encrypted()))
+                                .toArray(Buckets.StoredBackup[]::new)))
                 .on(Buckets.REMOVE_BACKUP, call -> inOwnThread(() -> remove(url(call), call.word("backup"))))
                 .on(Buckets.RESTORE, call -> inOwnThread(() -> restore(call.body(), call.job())))
                 .on(Buckets.LIST, call -> node.get().catalog().shown().thenApply(picture -> list()))
@@ -54,7 +58,8 @@ final class BucketRoutes {
     /** A slow bucket must not occupy the node's I/O threads. */
     private static <T> CompletionStage<T> inOwnThread(FileWork<T> work) {
         return CompletableFuture.supplyAsync(
-                () -> FileWork.done(work), task -> Daemons.named("bucket-request").newThread(task).start());
+                () -> FileWork.done(work),
+                task -> Daemons.named("bucket-request").newThread(task).start());
     }
 
     private static String url(Call<?> call) {
@@ -72,14 +77,16 @@ final class BucketRoutes {
     private Buckets.BackupResult backUp(Buckets.BackupRequest request, Job job) throws IOException {
         Member member = node.get();
         BucketTier buckets = member.buckets();
-        BucketEntry target = new BucketEntry(Role.BACKUP, normalize(request.url()), member.identity().cluster(), "");
+        BucketEntry target = new BucketEntry(
+                Role.BACKUP, normalize(request.url()), member.identity().cluster(), "");
         BackupStore store = new BackupStore(buckets.repository(target));
         store.list(); // Fails before any guest is paused, and before a mistyped URL is recorded.
         buckets.state().register(target);
         synchronized (backupLock) {
             String name = BackupStore.nameAt(Instant.now());
             BackupState state = new BackupCapture(member, request.partial()).run();
-            BackupStore.Written written = store.create(name, state.toBackup(), member.chunks()::read, buckets.state(), job::progress);
+            BackupStore.Written written =
+                    store.create(name, state.toBackup(), member.chunks()::read, buckets.state(), job::progress);
             member.keepers().events().add("cluster", "", "backup " + name + " was written to " + target.url());
             return new Buckets.BackupResult(name, written.bytes(), written.uploadedBytes(), state.warnings());
         }
@@ -91,7 +98,9 @@ final class BucketRoutes {
 
     /** Returns the backup with that name, or the latest if the name is null. */
     private BackupStore.Listed find(String url, String name) throws IOException {
-        List<BackupStore.Listed> found = backupsIn(url).stream().filter(backup -> name == null || backup.name().equals(name)).toList();
+        List<BackupStore.Listed> found = backupsIn(url).stream()
+                .filter(backup -> name == null || backup.name().equals(name))
+                .toList();
         if (found.isEmpty()) {
             throw new ClusterException(
                     ErrorCode.NOT_FOUND,
@@ -102,7 +111,8 @@ final class BucketRoutes {
         if (found.stream().map(BackupStore.Listed::cluster).distinct().count() > 1) {
             throw new ClusterException(
                     ErrorCode.USAGE,
-                    url + " has backups of several clusters: choose one from 'stardust cluster backups ls URL' with --backup");
+                    url
+                            + " has backups of several clusters: choose one from 'stardust cluster backups ls URL' with --backup");
         }
         return found.get(found.size() - 1);
     }
@@ -114,7 +124,8 @@ final class BucketRoutes {
         if (!cluster.equals(member.identity().cluster())) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "cannot remove backup " + name + ": it belongs to another cluster. Once nothing needs that cluster's"
+                    "cannot remove backup " + name
+                            + ": it belongs to another cluster. Once nothing needs that cluster's"
                             + " data, delete clusters/" + cluster + "/ with an S3 client");
         }
         BucketEntry own = new BucketEntry(Role.BACKUP, url, cluster, "");
@@ -126,8 +137,9 @@ final class BucketRoutes {
         }
         new BackupStore(buckets.repository(own)).delete(name);
         return member.catalog()
-                .change("requesting garbage collection", picture -> new Change<>(
-                        List.of(), List.of(Kind.GARBAGE.put("backups", true)), new Named(name)))
+                .change(
+                        "requesting garbage collection",
+                        picture -> new Change<>(List.of(), List.of(Kind.GARBAGE.put("backups", true)), new Named(name)))
                 .toCompletableFuture()
                 .join();
     }
@@ -157,7 +169,9 @@ final class BucketRoutes {
                 .map(entry -> new Buckets.UsedBucket(
                         entry.url(),
                         entry.role().name().toLowerCase(Locale.ROOT),
-                        entry.isDownloading() ? Integer.valueOf((int) (100 * entry.downloaded() / Math.max(1, entry.total()))) : null,
+                        entry.isDownloading()
+                                ? Integer.valueOf((int) (100 * entry.downloaded() / Math.max(1, entry.total())))
+                                : null,
                         buckets.problem(entry)))
                 .toArray(Buckets.UsedBucket[]::new);
     }
@@ -166,7 +180,8 @@ final class BucketRoutes {
         String url = normalize(request.url());
         BucketTier buckets = node.get().buckets();
         buckets.state().catchUp();
-        List<BucketEntry> entries = buckets.all().stream().filter(entry -> entry.url().equals(url)).toList();
+        List<BucketEntry> entries =
+                buckets.all().stream().filter(entry -> entry.url().equals(url)).toList();
         if (entries.isEmpty()) {
             throw new ClusterException(
                     ErrorCode.NOT_FOUND, "the cluster does not use " + url + ": see 'stardust cluster buckets ls'");

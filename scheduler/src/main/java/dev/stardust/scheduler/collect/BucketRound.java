@@ -1,21 +1,22 @@
 package dev.stardust.scheduler.collect;
 
-import java.util.ArrayList;
 import dev.stardust.chunk.s3.BucketCollection;
 import dev.stardust.chunk.s3.BucketEntry;
 import dev.stardust.chunk.s3.BucketState;
 import dev.stardust.chunk.s3.BucketTier;
 import dev.stardust.chunk.store.ChunkSource;
+import dev.stardust.chunk.store.Root;
 import dev.stardust.cluster.protocol.Daemons;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.ScheduledExecutorService;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import java.util.Map;
-import dev.stardust.chunk.store.Root;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.TreeMap;
-import java.io.UncheckedIOException;
+
 /** The buckets' part of one cluster-wide garbage collection. It holds the fence until it is closed. */
 final class BucketRound implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(BucketRound.class);
@@ -55,7 +56,8 @@ final class BucketRound implements AutoCloseable {
                             && other.cluster().equals(entry.cluster())
                             && name(other).equals(name(entry)));
             try {
-                long bytes = collection.sweep(buckets.repository(entry), isTier ? roots : (source, needed) -> {}, pieces);
+                long bytes =
+                        collection.sweep(buckets.repository(entry), isTier ? roots : (source, needed) -> {}, pieces);
                 freed.merge(name(entry), bytes, Long::sum);
             } catch (IOException e) {
                 failures.add(name(entry) + ": " + e.getMessage());

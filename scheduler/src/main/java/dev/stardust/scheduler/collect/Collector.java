@@ -2,7 +2,6 @@ package dev.stardust.scheduler.collect;
 
 import dev.stardust.chunk.s3.BucketState;
 import dev.stardust.chunk.s3.BucketTier;
-import java.io.IOException;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.metrics.Measurements;
@@ -21,6 +20,7 @@ import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Roots;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -43,7 +43,7 @@ public final class Collector implements AutoCloseable {
     private static final Duration STEP_TIMEOUT = Duration.ofSeconds(60);
     private static final long CHECK_INTERVAL_MS = 1_000;
     private static final long ASK_AGAIN_MS = 100;
-private static final long ENCRYPTION_RETRY_NS = TimeUnit.SECONDS.toNanos(15);
+    private static final long ENCRYPTION_RETRY_NS = TimeUnit.SECONDS.toNanos(15);
 
     /**
      * How long a collection waits for running work such as imports. The limit makes work that hangs show up as an
@@ -55,8 +55,8 @@ private static final long ENCRYPTION_RETRY_NS = TimeUnit.SECONDS.toNanos(15);
     private final Hosts hosts;
     private final EventLog events;
     private final HostCollection local;
-private final BucketTier buckets;
-private final Registry.Watch watch;
+    private final BucketTier buckets;
+    private final Registry.Watch watch;
     private final ScheduledExecutorService thread = Daemons.one("collector");
 
     /** Initially true, because a new leader does not know what was removed earlier. */
@@ -74,7 +74,13 @@ private final Registry.Watch watch;
     }
 
     /** Creates a collector that also collects the cluster's buckets. Internal: not part of the supported API. */
-    public Collector(Registry registry, Catalog catalog, Hosts hosts, EventLog events, HostCollection local, BucketTier buckets) {
+    public Collector(
+            Registry registry,
+            Catalog catalog,
+            Hosts hosts,
+            EventLog events,
+            HostCollection local,
+            BucketTier buckets) {
         this.local = local;
         this.buckets = buckets;
         this.catalog = catalog;
@@ -88,7 +94,8 @@ private final Registry.Watch watch;
                             : null;
             if (key != null && (Roots.mayNameChunks(key) || key.startsWith(Kind.GARBAGE.key("")))) {
                 removed = true; // A write may also replace an entry that referenced chunks.
-            } else if (BucketState.UNENCRYPTED.equals(key) && catalog.leaderTerm().isPresent()) {
+            } else if (BucketState.UNENCRYPTED.equals(key)
+                    && catalog.leaderTerm().isPresent()) {
                 encryptionWaits = true;
             }
         });
@@ -220,10 +227,10 @@ private final Registry.Watch watch;
                     sleep(ASK_AGAIN_MS);
                 }
             }
-            }
+        }
 
-private Map<String, Long> markAndFree(Set<String> all) {
-List<String> roots = gatherRoots(all);
+        private Map<String, Long> markAndFree(Set<String> all) {
+            List<String> roots = gatherRoots(all);
             for (String host : all) {
                 for (int from = 0; from < roots.size(); from += HostCollection.PAGE) {
                     step(

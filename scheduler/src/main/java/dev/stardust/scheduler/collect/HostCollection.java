@@ -1,9 +1,9 @@
 package dev.stardust.scheduler.collect;
 
-import dev.stardust.chunk.store.ChunkSource;
-import dev.stardust.chunk.store.Root;
 import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.chunk.store.Marking;
+import dev.stardust.chunk.store.Root;
 import dev.stardust.chunk.store.SweepReport;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -83,7 +83,7 @@ public final class HostCollection implements AutoCloseable {
     private final ExecutorService freeing = Daemons.one("collection-free");
 
     /** Written only by {@code thread}. */
-private volatile Run run;
+    private volatile Run run;
 
     private final class Run {
         private final String id;
@@ -99,7 +99,7 @@ private volatile Run run;
         private final Registry.Watch watch = registry.watch(events -> events.forEach(this::onEvent));
         private volatile String spoiled = "";
         private volatile Roots needed;
-private CompletableFuture<Boolean> marked;
+        private CompletableFuture<Boolean> marked;
         private CompletableFuture<SweepReport> freed;
 
         Run(String id) throws IOException {

@@ -1,15 +1,16 @@
 package dev.stardust.chaos.bench.store;
 
 import dev.stardust.chaos.External;
-import dev.stardust.chaos.s3.FaultProxy;
-import java.io.IOException;
-import java.util.List;
-import java.util.Locale;
-import java.nio.file.Path;
-import dev.stardust.chaos.report.Report;
-import dev.stardust.chaos.s3.S3Server;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.report.Report;
+import dev.stardust.chaos.s3.FaultProxy;
+import dev.stardust.chaos.s3.S3Server;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+
 /** Measures how much a new cluster reads from a bucket until a VM with a 1 GiB Debian image prints its first line. */
 record ColdBucketPart(Path folder, Path debian) {
     private static final long IMAGE_BYTES = 1L << 30;
@@ -36,11 +37,18 @@ record ColdBucketPart(Path folder, Path debian) {
             });
             double read = (double) counter.downloadedBytes();
             double stored = (double) DiskUse.bytes(server.objects());
-            report.add(String.format(Locale.ROOT,
+            report.add(String.format(
+                    Locale.ROOT,
                     "A new cluster restored a backup and ran `cat` in a 1 GiB image (Debian and %d MiB of random data) in"
                             + " %.1f s. By the VM's exit it had read %.1f MB in %d requests, including the kernel and the"
                             + " pack indexes: %.1f%% of the image's size, and %.1f%% of the %.0f MB in the bucket.",
-                    FILLER_MIB, time.wallS(), read / 1e6, counter.requests().size(), 100 * read / IMAGE_BYTES, 100 * read / stored, stored / 1e6));
+                    FILLER_MIB,
+                    time.wallS(),
+                    read / 1e6,
+                    counter.requests().size(),
+                    100 * read / IMAGE_BYTES,
+                    100 * read / stored,
+                    stored / 1e6));
         }
     }
 
