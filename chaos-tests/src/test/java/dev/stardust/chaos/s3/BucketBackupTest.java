@@ -43,7 +43,6 @@ class BucketBackupTest {
             assertTrue(old.tier("l4", "reads") > 0);
             old.out("snapshot create web --name saved");
             old.out("volume create data --size 16MiB");
-            old.out("volume export data " + directory.resolve("before"));
             old.out("cluster backup --to " + url);
             assertTrue(old.out("cluster backup --to " + url).contains(" 0 B uploaded"));
             assertEquals(
@@ -54,6 +53,8 @@ class BucketBackupTest {
             long before = BucketCluster.storedMib(prefix);
             old.out("prune");
             assertTrue(BucketCluster.storedMib(prefix) <= before - 7);
+            // Last, because an export holds back garbage collection for a while.
+            old.out("volume export data " + directory.resolve("before"));
         }
         List<Path> objects = BucketCluster.objects(prefix);
         try (BucketCluster fresh = new BucketCluster(directory.resolve("new"), 1)) {
@@ -64,20 +65,22 @@ class BucketBackupTest {
             fresh.assertReads("web", "kept", 2);
             assertTrue(fresh.out("cluster buckets ls").contains("restoring"));
             assertTrue(fresh.operator.with("plan", DEPLOYMENT).ok().out().contains("same"));
-            fresh.out("cluster restore --yes --wait --from " + url);
+            fresh.operator.type("cluster restore --yes --from " + url).refused(4, "already has");
+            fresh.out("cluster buckets detach " + url);
             assertEquals("", fresh.out("cluster buckets ls -q"));
             fresh.startReader("reader", "removed");
             fresh.assertReads("reader", "removed", 4);
             fresh.out("snapshot restore web saved");
-            fresh.out("volume export data " + directory.resolve("after"));
-            assertEquals(-1, Files.mismatch(directory.resolve("before"), directory.resolve("after")));
 
             String foreign = fresh.out("cluster backups ls -q " + url).strip();
             fresh.operator.type("cluster backups rm " + url + " " + foreign).refused(6, "another cluster");
             String own = fresh.out("cluster backup --to " + url).split("[ :]")[1];
             fresh.out("cluster backups rm " + url + " " + own);
             fresh.out("prune");
-            assertEquals(objects, BucketCluster.objects(prefix));
+            assertTrue(BucketCluster.objects(prefix).containsAll(objects));
+            assertTrue(BucketCluster.objects(prefix).size() > objects.size(), "chunks in use stay in every bucket");
+            fresh.out("volume export data " + directory.resolve("after"));
+            assertEquals(-1, Files.mismatch(directory.resolve("before"), directory.resolve("after")));
         }
     }
 

@@ -26,10 +26,13 @@ import java.util.regex.Pattern;
  * <p>Internal: not part of the supported API.
  */
 public final class BackupStore {
+    /** Ends the name of a backup that lacks some VMs or volumes. */
+    public static final String PARTIAL = "-partial";
+
     private static final DateTimeFormatter NAME =
             DateTimeFormatter.ofPattern("uuuuMMdd-HHmmss-SSS", Locale.ROOT).withZone(ZoneOffset.UTC);
-    private static final Pattern KEY =
-            Pattern.compile(PackRepository.CLUSTERS + "([\\w-]{1,64})/backups/(\\d{8}-\\d{6}-\\d{3})\\.(plain|enc)");
+    private static final Pattern KEY = Pattern.compile(
+            PackRepository.CLUSTERS + "([\\w-]{1,64})/backups/(\\d{8}-\\d{6}-\\d{3}(?:-partial)?)\\.(plain|enc)");
 
     /** A backup in a listing. Its name is its start time in UTC. */
     public record Listed(String name, String cluster, boolean encrypted) {}
@@ -118,9 +121,14 @@ public final class BackupStore {
 
     /** Returns a backup, or empty if it does not exist. */
     public Optional<BucketBackup> find(String name) throws IOException {
-        // In this order, a backup is found even while it is being encrypted.
-        Optional<BucketBackup> plain = readObject(name + Envelope.PLAIN);
-        return plain.isPresent() ? plain : readObject(name + Envelope.ENCRYPTED);
+        // Only an encrypted backup is authenticated. The third attempt finds a backup that has just been encrypted.
+        for (String suffix : List.of(Envelope.ENCRYPTED, Envelope.PLAIN, Envelope.ENCRYPTED)) {
+            Optional<BucketBackup> backup = readObject(name + suffix);
+            if (backup.isPresent()) {
+                return backup;
+            }
+        }
+        return Optional.empty();
     }
 
     public BucketBackup read(String name) throws IOException {
@@ -140,7 +148,9 @@ public final class BackupStore {
     void encrypt(String name) throws IOException {
         Optional<BucketBackup> plain = readObject(name + Envelope.PLAIN);
         if (plain.isPresent() && repository.key().isPresent()) {
-            write(name, plain.get());
+            if (readObject(name + Envelope.ENCRYPTED).isEmpty()) {
+                write(name, plain.get());
+            }
             repository.bucket().delete(key(name + Envelope.PLAIN));
         }
     }

@@ -7,6 +7,7 @@ import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.chunk.store.Root;
 import java.io.IOException;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -26,6 +27,7 @@ public final class BucketCollection {
     private static final int MIN_LIVE_PERCENT = 75;
     private static final int SMALL_PACK_BYTES = PackFormat.MAX_BYTES / 8;
     private static final int MAX_SMALL_PACKS = 8;
+    private static final int CACHED_PIECES = 512;
 
     /** These limits keep the condemned packs within one value of the cluster state, and their ids within the heap. */
     private static final int GROUP_PACKS = 256;
@@ -71,9 +73,23 @@ public final class BucketCollection {
         try (IdTable live = new IdTable()) {
             Sweep sweep = new Sweep(repository, live);
             sweep.mark(roots, pieces);
-            sweep.mark(backupRoots(repository), repository::fetch);
+            sweep.mark(backupRoots(repository), cached(repository));
             return sweep.run();
         }
+    }
+
+    /** Successive backups of a disk share most pieces of their manifests. */
+    private static ChunkSource cached(PackRepository repository) {
+        Map<ChunkId, byte[]> recent = new LinkedHashMap<>(16, 0.75f, true);
+        return piece -> {
+            if (!recent.containsKey(piece)) {
+                recent.put(piece, repository.fetch(piece));
+            }
+            if (recent.size() > CACHED_PIECES) {
+                recent.remove(recent.keySet().iterator().next());
+            }
+            return recent.get(piece);
+        };
     }
 
     /** Returns the roots of all backups, and encrypts the plain backups of an encrypted cluster. */

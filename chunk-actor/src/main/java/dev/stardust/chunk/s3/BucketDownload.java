@@ -6,6 +6,7 @@ import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.store.Root;
+import java.io.File;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,6 +21,7 @@ import java.util.function.Consumer;
  */
 final class BucketDownload {
     private static final long CHECKPOINT_NS = TimeUnit.SECONDS.toNanos(5);
+    private static final long MAX_RESERVE_BYTES = 16L << 30;
     private static final int CONCURRENT_BATCHES = 2;
 
     private final ChunkNode node;
@@ -56,6 +58,7 @@ final class BucketDownload {
             ChunkBatches.forEach(root, ring, batch -> {
                 count(batch);
                 if (visited > resumeAt) {
+                    requireSpace();
                     batches.start(() -> copy(batch));
                     progress.bytes(visitedBytes, Math.round((double) visitedBytes / visited * total));
                     if (System.nanoTime() - checkpointNs > CHECKPOINT_NS) {
@@ -72,6 +75,15 @@ final class BucketDownload {
                     + ". To continue without them, run 'stardust cluster buckets detach --force URL'");
         }
         requireUnchanged(state.remove(entry));
+    }
+
+    /** Leaves space for the VMs that have already started. */
+    private void requireSpace() throws IOException {
+        File device = node.store().mover().home().path(node.store().folder()).toFile();
+        if (device.getUsableSpace() < Math.min(device.getTotalSpace() / 20, MAX_RESERVE_BYTES)) {
+            throw new IOException(
+                    "the download is paused, because " + device + " is nearly full: free space, or set --l4-url");
+        }
     }
 
     private void listAll(Consumer<ChunkId> needed) throws IOException {
@@ -115,8 +127,17 @@ final class BucketDownload {
 
     private void requireUnchanged(boolean unchanged) throws IOException {
         if (!unchanged) {
-            throw new IOException("another host continues the download from " + entry.url()
+            throw new SupersededException("another host continues the download from " + entry.url()
                     + ", or still has it as its --l4-url: see 'stardust cluster buckets ls'");
+        }
+    }
+
+    /** Another host has changed the download's entry. */
+    static final class SupersededException extends IOException {
+        private static final long serialVersionUID = 1;
+
+        SupersededException(String message) {
+            super(message);
         }
     }
 }

@@ -51,6 +51,7 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
     /** The leader continues a download that has made no progress for this long. VMs start first in this time. */
     private static final long DOWNLOAD_AFTER_NS = TimeUnit.SECONDS.toNanos(30);
 
+    private static final int TAKE_OVER_ATTEMPTS = 10;
     private static final int MAX_BACKOFF_POLLS = 8;
 
     private final ChunkNode node;
@@ -321,7 +322,7 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
             if (registry.leaderTerm().isPresent() && System.nanoTime() - sinceNs > DOWNLOAD_AFTER_NS) {
 
                 try {
-                    download(entry, Progress.NONE);
+                    downloadOnce(entry, Progress.NONE);
                 } catch (IOException e) {
                     LOG.warn("cannot download from the bucket, will retry: {}", e.getMessage());
                     unchangedSinceNs.put(entry, System.nanoTime());
@@ -332,6 +333,20 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
 
     /** Finishes a recorded download now, unless it has finished. Blocks. */
     public void download(BucketEntry started, Progress progress) throws IOException {
+        for (int attempt = 1; ; attempt++) {
+            try {
+                downloadOnce(started, progress);
+                return;
+            } catch (BucketDownload.SupersededException e) {
+                // The leader had begun the same download. It stops once this host has recorded progress.
+                if (attempt == TAKE_OVER_ATTEMPTS) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    private void downloadOnce(BucketEntry started, Progress progress) throws IOException {
         synchronized (downloadLock) {
             state.catchUp();
             for (BucketEntry entry : state.entries()) {

@@ -123,9 +123,15 @@ final class PackReader {
     private void readRange(List<Location> range) throws IOException {
         String pack = range.get(0).pack();
         int start = range.get(0).offset();
-        byte[] bytes = repository
-                .read(pack, start, range.get(range.size() - 1).end() - start)
-                .orElse(null);
+        byte[] bytes;
+        try {
+            bytes = repository
+                    .read(pack, start, range.get(range.size() - 1).end() - start)
+                    .orElse(null);
+        } catch (UnreadableObjectException e) {
+            damage = e.getMessage();
+            return;
+        }
         if (bytes == null) {
             return;
         }

@@ -135,7 +135,12 @@ public final class PackRepository implements AutoCloseable {
 
     /** Reads the index of a pack, if the pack exists. Returns why the index is invalid, or an empty string. */
     private String readIndex(String pack, Consumer<List<Location>> receiver) throws IOException {
-        Optional<byte[]> sealed = read(pack, 0, PackFormat.indexBytes(pack));
+        Optional<byte[]> sealed;
+        try {
+            sealed = read(pack, 0, PackFormat.indexBytes(pack));
+        } catch (UnreadableObjectException e) {
+            return e.getMessage();
+        }
         try {
             if (sealed.isPresent()) {
                 receiver.accept(PackFormat.readIndex(pack, sealed.get(), key()));

@@ -124,6 +124,11 @@ final class SdkBucket implements Bucket {
             if (e.statusCode() == RANGE_NOT_SATISFIABLE) {
                 return Optional.of(new byte[0]);
             }
+            if (e.statusCode() == HttpURLConnection.HTTP_FORBIDDEN
+                    || e.statusCode() == HttpURLConnection.HTTP_INTERNAL_ERROR) {
+                throw new UnreadableObjectException(
+                        failure("read " + key + " from", e).getMessage());
+            }
             throw failure("read from", e);
         } catch (SdkException | UncheckedIOException e) {
             throw failure("read from", e);

@@ -33,7 +33,7 @@ final class Uploader implements AutoCloseable {
     private static final long BUSY_REFRESH_MS = 5_000;
     private static final long IDLE_REFRESH_MS = 60_000;
 
-    /** Scans take at most one part in this many of the time. */
+    /** Scans and listings each take at most one part in this many of the time. */
     private static final int DUTY_CYCLE = 10;
 
     private final ChunkNode node;
@@ -46,6 +46,7 @@ final class Uploader implements AutoCloseable {
     private long losses;
     private boolean isListed;
     private long refreshedMs;
+    private long listingMs;
     private long nextPollMs = nowMs();
     private long lingersSinceMs = nowMs();
     private long waitsSinceMs = nowMs();
@@ -88,7 +89,9 @@ final class Uploader implements AutoCloseable {
         if (backlog.others() == 0) {
             waitsSinceMs = startMs;
         }
-        if (!isListed || startMs - refreshedMs >= (busy ? BUSY_REFRESH_MS : IDLE_REFRESH_MS)) {
+        if (!isListed
+                || startMs - refreshedMs
+                        >= Math.max(DUTY_CYCLE * listingMs, busy ? BUSY_REFRESH_MS : IDLE_REFRESH_MS)) {
             refresh();
         } else if (!busy) {
             return;
@@ -96,7 +99,7 @@ final class Uploader implements AutoCloseable {
         Predicate<ChunkId> isOwn = node.firstOwnerTest();
         scan(isOwn);
         if (backlog.others() > 0
-                && (startMs - Math.max(waitsSinceMs, othersUploadedMs) > TAKE_OVER_MS
+                && (refreshedMs - Math.max(waitsSinceMs, othersUploadedMs) > TAKE_OVER_MS
                         || startMs - waitsSinceMs > MAX_WAIT_MS)) {
             upload(id -> true, isOwn);
             waitsSinceMs = nowMs();
@@ -108,11 +111,13 @@ final class Uploader implements AutoCloseable {
 
     private void refresh() throws IOException {
         long before = repository.index().bytes();
+        long startMs = nowMs();
         boolean hadFailed = !isListed;
         isListed = false;
         repository.refresh();
         isListed = true;
         refreshedMs = nowMs();
+        listingMs = hadFailed ? 0 : refreshedMs - startMs;
         // After an outage, the other hosts need time to upload their part.
         if (hadFailed) {
             waitsSinceMs = refreshedMs;

@@ -187,6 +187,28 @@ class PackRepositoryTest {
                 .contains("--recovery-key"));
     }
 
+    @Test
+    void aPlainObjectNeverReplacesAnEncryptedBackup() throws IOException {
+        backUp(List.of());
+        Map<String, byte[]> plain = new TreeMap<>(bucket.objects);
+        bucket.objects.clear();
+        key = Optional.of(KEY);
+        List<ChunkId> ids = upload(1, 8);
+        backUp(ids);
+        bucket.objects.putAll(plain);
+        assertEquals(ids, new BackupStore(repository).read(BACKUP).chunks());
+        collect(List.of());
+        assertEquals(ids, new BackupStore(repository).read(BACKUP).chunks());
+    }
+
+    @Test
+    void anArchivedPackDoesNotBlockTheOthers() throws IOException {
+        upload(1, 8);
+        bucket.archived = bucket.objects.firstKey();
+        assertReadable(upload(1, 8));
+        assertEquals("archived", repository.health().problem());
+    }
+
     /** Never excludes anybody. BucketSimulation covers concurrency. */
     private static final class Fence implements CollectionFence {
         @Override
@@ -208,6 +230,7 @@ class PackRepositoryTest {
 
     private static final class MemoryBucket implements Bucket {
         private final NavigableMap<String, byte[]> objects = new TreeMap<>();
+        private String archived = "";
         private final List<Integer> ranges = new ArrayList<>();
 
         boolean contains(String bytes) {
@@ -226,7 +249,10 @@ class PackRepositoryTest {
         }
 
         @Override
-        public Optional<byte[]> get(String name, long offset, int length) {
+        public Optional<byte[]> get(String name, long offset, int length) throws IOException {
+            if (name.equals(archived)) {
+                throw new UnreadableObjectException("archived");
+            }
             ranges.add(length);
             return get(name, 0).map(all -> Arrays.copyOfRange(all, (int) offset, (int) offset + length));
         }

@@ -1,6 +1,7 @@
 package dev.stardust.ops.cli;
 
 import dev.stardust.chunk.file.ProcessContext;
+import dev.stardust.chunk.s3.BackupStore;
 import dev.stardust.chunk.s3.BucketUrl;
 import dev.stardust.ops.resource.Buckets;
 import dev.stardust.ops.resource.Clusters;
@@ -162,7 +163,17 @@ final class BucketCommands {
                     .map(Buckets.StoredBackup::name)
                     .distinct()
                     .toList();
-            return own.subList(0, Math.max(0, own.size() - keepLast));
+            return expired(own, keepLast);
+        }
+
+        /** Always keeps the latest complete backup, which may be the last one with the volumes of a dead host. */
+        static List<String> expired(List<String> oldestFirst, int keep) {
+            List<String> expired = new ArrayList<>(oldestFirst.subList(0, Math.max(0, oldestFirst.size() - keep)));
+            oldestFirst.stream()
+                    .filter(name -> !name.endsWith(BackupStore.PARTIAL))
+                    .reduce((older, newer) -> newer)
+                    .ifPresent(expired::remove);
+            return expired;
         }
     }
 

@@ -9,6 +9,7 @@ import dev.stardust.ops.member.Member;
 import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MemoryEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
@@ -41,6 +42,7 @@ final class BackupCapture {
     private final Map<String, BackupState.Volume> volumes = new TreeMap<>();
     private final Map<String, VmEntry> vms = new TreeMap<>();
     private final List<String> warnings = new ArrayList<>();
+    private boolean incomplete;
 
     /** With {@code partial}, content that cannot be read is reported instead of failing the backup. */
     BackupCapture(Member member, boolean partial) {
@@ -57,7 +59,7 @@ final class BackupCapture {
                 .forEach(entry -> entries.put(entry.key(), entry.value()));
         picture.vms().forEach((name, vm) -> {
             if (vm.passing() == null) {
-                attempt(Kind.VMS, name, "VM " + name, () -> saveVm(name, vm));
+                attempt(Kind.VMS, name, "VM " + name, () -> saveVm(name));
             }
         });
         for (String name : picture.volumes().keySet()) {
@@ -69,6 +71,10 @@ final class BackupCapture {
                 .filter(vm -> !vms.containsKey(vm))
                 .forEach(vm -> entries.remove(Kind.MEMORIES.key(vm)));
         return new BackupState(entries, volumes, vms, KeyEntries.id(state).orElse(null), warnings);
+    }
+
+    boolean isIncomplete() {
+        return incomplete;
     }
 
     private void attempt(Kind<?> kind, String name, String what, Runnable save) {
@@ -84,23 +90,32 @@ final class BackupCapture {
                         "cannot back up " + what + ": " + Causes.text(e)
                                 + ". To back up everything else, add --partial");
             }
+            incomplete = true;
             warnings.add("the backup lacks " + what + ": " + Causes.text(e));
         }
     }
 
-    private void saveVm(String name, VmEntry vm) {
+    private void saveVm(String name) {
         Picture now = current();
+        VmEntry vm = now.require(Kind.VMS, "VM", name);
         boolean runs = await(member.hostDesk().look(now.requireAlive(name), name))
                 .filter(VmView::toRun)
                 .isPresent();
         ResolvedSpec saved = saveDisks(now, vm.spec());
+        if (!current().require(Kind.VMS, "VM", name).spec().isSameVm(vm.spec())) {
+            throw new ClusterException(ErrorCode.CONFLICT, "it was recreated during the backup");
+        }
         for (VolumeMount mount : saved.extras().volumes()) {
             // A stopped VM may share its volume with a running one.
             if (runs && !mount.readOnly() && mount.content() != null) {
                 addVolume(now, mount.name(), mount.content());
             }
         }
-        if (runs && vm.spec().extras().folders().isEmpty()) {
+        if (runs
+                && vm.spec().extras().folders().isEmpty()
+                && vm.asMade().spec().extras().folders().isEmpty()) {
+            MemoryEntry.of(now, vm.spec())
+                    .ifPresent(memory -> entries.put(Kind.MEMORIES.key(name), Kind.MEMORIES.write(memory)));
             VmEntry moved = FailoverPlan.onSavedDisks(vm, saved).confirmed();
             // The volumes are restored before their VMs.
             vms.put(
@@ -144,7 +159,8 @@ final class BackupCapture {
         entries.put(
                 Kind.SNAPSHOTS.key(name),
                 Kind.SNAPSHOTS.write(new SnapshotEntry(vm, made, "from a cluster backup", null, 0, 0)));
-        warnings.add("VM " + vm.name() + " " + reason + ", so it is restored as snapshot " + name);
+        warnings.add("VM " + vm.name() + " " + reason + ", so it is restored as snapshot " + name
+                + ", without its deployment, rules or memory checkpoints");
     }
 
     private void saveVolume(String name) {

@@ -43,7 +43,7 @@ import java.util.function.Predicate;
  * Each step skips the objects that exist, so an interrupted restore can be repeated. Blocks.
  */
 final class BackupRestorer {
-    /** The setting that names the backup whose restore was started last. */
+    /** The setting that names the backup whose restore has not finished. */
     private static final String STARTED = "restored-backup";
 
     /** Within the size limit of a transaction, even with the largest values. */
@@ -70,11 +70,15 @@ final class BackupRestorer {
     }
 
     /** Checks that the backup can be restored, and describes it. */
-    Buckets.RestoreResult preview() {
+    Buckets.RestoreResult preview(boolean encrypted) {
         if (!current().find(Kind.SETTINGS, STARTED).equals(Optional.of(source.backup()))) {
             requireNoConflicts();
         }
         List<String> warnings = new ArrayList<>(backup.warnings());
+        if (!encrypted && member.store().isEncrypted()) {
+            warnings.add(
+                    "the backup is not encrypted, so anyone with write access to the bucket could have written it");
+        }
         if (!hasKey && !backup.keys(Kind.MEMORIES).isEmpty()) {
             warnings.add("persistent memory starts empty, because this cluster has another key. To keep it, first run"
                     + " 'stardust cluster encrypt --recovery-key FILE' on a new cluster");
@@ -127,6 +131,10 @@ final class BackupRestorer {
                             message.append('\n').append(what).append(": ").append(why));
             throw new ClusterException(ErrorCode.REFUSED, message.toString());
         }
+        await(member.catalog()
+                .change(
+                        "finishing a restore",
+                        picture -> new Change<>(List.of(), List.of(Kind.SETTINGS.delete(STARTED)), null)));
     }
 
     /** Volumes that shared a host share one again, because a VM may use several of them. */

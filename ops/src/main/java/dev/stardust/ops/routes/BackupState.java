@@ -75,7 +75,10 @@ record BackupState(
         Objects.requireNonNull(warnings);
         roots();
         entries.forEach(Kind::validate);
-        if (!entries.keySet().stream().allMatch(BackupState::isPortable)
+        if (vms.values().stream()
+                        .flatMap(vm -> Stream.of(vm.spec(), vm.asMade().spec()))
+                        .anyMatch(spec -> !spec.extras().folders().isEmpty())
+                || !entries.keySet().stream().allMatch(BackupState::isPortable)
                 || !vms.entrySet().stream()
                         .allMatch(vm -> vm.getKey().equals(vm.getValue().spec().name()))
                 || !Stream.concat(volumes.keySet().stream(), vms.keySet().stream())

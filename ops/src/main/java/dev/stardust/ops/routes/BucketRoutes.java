@@ -83,8 +83,10 @@ final class BucketRoutes {
         store.list(); // Fails before any guest is paused, and before a mistyped URL is recorded.
         buckets.state().register(target);
         synchronized (backupLock) {
-            String name = BackupStore.nameAt(Instant.now());
-            BackupState state = new BackupCapture(member, request.partial()).run();
+            Instant start = Instant.now();
+            BackupCapture capture = new BackupCapture(member, request.partial());
+            BackupState state = capture.run();
+            String name = BackupStore.nameAt(start) + (capture.isIncomplete() ? BackupStore.PARTIAL : "");
             BackupStore.Written written =
                     store.create(name, state.toBackup(), member.chunks()::read, buckets.state(), job::progress);
             member.keepers().events().add("cluster", "", "backup " + name + " was written to " + target.url());
@@ -152,7 +154,7 @@ final class BucketRoutes {
         BucketEntry source = new BucketEntry(Role.RESTORING, url, listed.cluster(), listed.name());
         BucketBackup backup = new BackupStore(member.buckets().repository(source)).read(listed.name());
         BackupRestorer restorer = new BackupRestorer(member, source, BackupState.of(backup));
-        Buckets.RestoreResult result = restorer.preview();
+        Buckets.RestoreResult result = restorer.preview(listed.encrypted());
         if (request.confirmed()) {
             restorer.run();
             member.keepers().events().add("cluster", "", "backup " + listed.name() + " was restored from " + url);

@@ -50,14 +50,9 @@ final class BucketRound implements AutoCloseable {
         Map<String, Long> freed = new TreeMap<>();
         List<String> failures = new ArrayList<>();
         for (BucketEntry entry : buckets.writable()) {
-            // A backup's URL may name a tier under another spelling of the endpoint.
-            boolean isTier = buckets.state().entries().stream()
-                    .anyMatch(other -> other.role() != BucketEntry.Role.BACKUP
-                            && other.cluster().equals(entry.cluster())
-                            && name(other).equals(name(entry)));
+            // The cluster's roots count in every bucket: one that was detached by force may have their only copies.
             try {
-                long bytes =
-                        collection.sweep(buckets.repository(entry), isTier ? roots : (source, needed) -> {}, pieces);
+                long bytes = collection.sweep(buckets.repository(entry), roots, pieces);
                 freed.merge(name(entry), bytes, Long::sum);
             } catch (IOException e) {
                 failures.add(name(entry) + ": " + e.getMessage());

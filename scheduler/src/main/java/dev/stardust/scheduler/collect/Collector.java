@@ -43,6 +43,7 @@ public final class Collector implements AutoCloseable {
     private static final Duration STEP_TIMEOUT = Duration.ofSeconds(60);
     private static final long CHECK_INTERVAL_MS = 1_000;
     private static final long ASK_AGAIN_MS = 100;
+    private static final long FENCED_SETTLE_LIMIT_NS = TimeUnit.SECONDS.toNanos(30);
     private static final long ENCRYPTION_RETRY_NS = TimeUnit.SECONDS.toNanos(15);
 
     /**
@@ -65,6 +66,7 @@ public final class Collector implements AutoCloseable {
     /** Whether a bucket has objects that a collection must encrypt. */
     private volatile boolean encryptionWaits;
 
+    private int encryptionAttempts;
     private long nextEncryptionNs = System.nanoTime();
     private long quietSinceNs = System.nanoTime();
 
@@ -108,7 +110,7 @@ public final class Collector implements AutoCloseable {
                 collect(0);
             } finally {
                 encryptionWaits = false; // A host that still finds plain objects asks again.
-                nextEncryptionNs = System.nanoTime() + ENCRYPTION_RETRY_NS;
+                nextEncryptionNs = System.nanoTime() + (ENCRYPTION_RETRY_NS << Math.min(6, encryptionAttempts++));
             }
         }
         Picture picture = catalog.now();
@@ -177,6 +179,11 @@ public final class Collector implements AutoCloseable {
         });
     }
 
+    /** Work is still running when the fence has blocked evictions for long enough. */
+    private static final class BusyException extends RuntimeException {
+        private static final long serialVersionUID = 1;
+    }
+
     private final class Round {
         private final String id;
         private final Picture picture;
@@ -202,29 +209,46 @@ public final class Collector implements AutoCloseable {
             try (BucketRound bucketRound = new BucketRound(id, buckets)) {
                 bucketRound.begin(() -> {
                     all.forEach(host -> step(host, Verb.HOLD, 0, List.of()));
-                    settle(all);
+                    if (!settles(all, FENCED_SETTLE_LIMIT_NS)) {
+                        throw new BusyException();
+                    }
                 });
                 // Hosts remember their roots. A VM that migrates during one survey is found by the other.
                 all.forEach(host -> step(host, Verb.TELL, 0, List.of()));
                 Map<String, Long> freed = markAndFree(all);
                 freed.putAll(bucketRound.sweep(local.marked(id), local.pieces()));
                 return freed;
+            } catch (BusyException e) {
+                // The fence is released by now: the running work may need evictions to finish.
+                settle(all);
+                markAndFree(all);
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "garbage was collected on the hosts, but not in the buckets, because an import or similar work was running: try again");
             } catch (IOException e) {
                 throw new ClusterException(ErrorCode.REFUSED, e.getMessage());
             }
         }
 
+        private boolean settles(Set<String> all, long withinNs) {
+            long endNs = System.nanoTime() + withinNs;
+            while (!all.stream()
+                    .allMatch(host -> step(host, Verb.SETTLE, 0, List.of()).done())) {
+                if (System.nanoTime() - endNs > 0) {
+                    return false;
+                }
+                sleep(ASK_AGAIN_MS);
+            }
+            return true;
+        }
+
         private void settle(Set<String> all) {
-            long endNs = System.nanoTime() + SETTLE_LIMIT_NS;
             for (String host : all) {
-                while (!step(host, Verb.SETTLE, 0, List.of()).done()) {
-                    if (System.nanoTime() - endNs > 0) {
-                        throw new ClusterException(
-                                ErrorCode.TIMEOUT,
-                                "host " + picture.hostName(host)
-                                        + " has been busy with an import or similar work for hours, which blocks garbage collection");
-                    }
-                    sleep(ASK_AGAIN_MS);
+                if (!settles(Set.of(host), SETTLE_LIMIT_NS)) {
+                    throw new ClusterException(
+                            ErrorCode.TIMEOUT,
+                            "host " + picture.hostName(host)
+                                    + " has been busy with an import or similar work for hours, which blocks garbage collection");
                 }
             }
         }
