@@ -1,11 +1,11 @@
 package dev.stardust.chaos.linux;
 
-import dev.stardust.chaos.Teardown;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Markers;
+import dev.stardust.chaos.Teardown;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
@@ -35,7 +35,7 @@ class EncryptedClusterTest {
 
     private final int ports = LocalCluster.freePortBase(2);
     private final Teardown teardown = new Teardown();
-private Path folder;
+    private Path folder;
     private Markers markers;
     private LocalCluster nodes;
     private Member first;
@@ -58,8 +58,8 @@ private Path folder;
                         "--lazy-from-mib",
                         "1"));
         teardown.add(() -> LocalCluster.deleteTree(folder));
-teardown.add(nodes);
-first = nodes.add("node-1", "127.0.0.1", ports, PortableNodes::emulating);
+        teardown.add(nodes);
+        first = nodes.add("node-1", "127.0.0.1", ports, PortableNodes::emulating);
         nodes.form(LIMIT_MS);
         Cli.of(nodes, first).runLong("image", "build", "busybox").ok();
     }

@@ -1,29 +1,31 @@
 package dev.stardust.chaos.linux;
 
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
-import dev.stardust.chaos.Cli;
-import dev.stardust.chaos.Markers;
-import dev.stardust.ops.resource.Clusters;
-import dev.stardust.vm.layout.DataLayout;
-import java.nio.file.Files;
-import java.io.IOException;
-import java.util.List;
-import dev.stardust.ops.demo.LocalCluster;
-import java.util.Map;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import java.nio.file.Path;
-import dev.stardust.chunk.file.SealedJson;
-import dev.stardust.cluster.registry.StateCipher;
-import org.junit.jupiter.api.Tag;
-import dev.stardust.chaos.Teardown;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
-import java.util.UUID;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.Markers;
+import dev.stardust.chaos.Teardown;
+import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.cluster.registry.StateCipher;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.resource.Clusters;
+import dev.stardust.vm.layout.DataLayout;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
 /** Encrypts two hosts whose nodes are killed meanwhile, and then rotates, loses and recovers their keys. */
 @Tag("soak")
 @Tag("linux-portable")
@@ -97,16 +99,25 @@ class EncryptionKeysTest {
         configure(second, "master-key-command: cat " + newMasterKey("two"));
         nodes.form(LIMIT_MS);
         importVolume(first);
-        cli(first, "node label node-1 secret=" + markers.text("label", UUID.randomUUID().toString())).ok();
+        cli(
+                        first,
+                        "node label node-1 secret="
+                                + markers.text("label", UUID.randomUUID().toString()))
+                .ok();
         String control = markers.findIn(second.data());
-assertTrue(control.contains("disk in segments/") && control.contains("label in raft/"), control);
+        assertTrue(control.contains("disk in segments/") && control.contains("label in raft/"), control);
         cli(first, "cluster export-key " + folder + "/recovery").ok();
 
         for (Member victim : nodes.members()) {
             nodes.client(first).post("/cluster/encryption", Map.of());
             LocalCluster.await("the host switches", LIMIT_MS, () -> DataLayout.isEncrypted(victim.data()));
             restart(victim);
-            assertNotEquals("encrypted", cli(first, "cluster encrypt --status -o json").json().path("state").asText());
+            assertNotEquals(
+                    "encrypted",
+                    cli(first, "cluster encrypt --status -o json")
+                            .json()
+                            .path("state")
+                            .asText());
         }
         assertTrue(cli(second, "cluster encrypt").ok().out().contains("the cluster is encrypted"));
         assertVolumeIsIntact(first);
@@ -129,7 +140,14 @@ assertTrue(control.contains("disk in segments/") && control.contains("label in r
         cli(host, "cluster export-key " + folder + "/recovery").ok();
         cli(host, "cluster encrypt").ok();
         cli(host, "cluster backup " + folder + "/backup").ok();
-        assertEquals(StateCipher.VERSION, SealedJson.read(folder.resolve("backup"), Clusters.Backup.KIND, Clusters.Backup.VERSION, Clusters.Backup.class).entries()[0]);
+        assertEquals(
+                StateCipher.VERSION,
+                SealedJson.read(
+                                folder.resolve("backup"),
+                                Clusters.Backup.KIND,
+                                Clusters.Backup.VERSION,
+                                Clusters.Backup.class)
+                        .entries()[0]);
 
         configure(host, "name: node-1");
         assertStartFails(host, "no master key");
@@ -138,7 +156,7 @@ assertTrue(control.contains("disk in segments/") && control.contains("label in r
         assertStartFails(host, "another master key");
         configure(host, master, "recovery-key-file: " + folder + "/recovery");
         restart(host);
-        
+
         cli(host, "cluster restore --yes " + folder + "/backup").ok();
         assertVolumeIsIntact(host);
 

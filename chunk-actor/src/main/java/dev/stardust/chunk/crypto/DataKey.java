@@ -83,12 +83,12 @@ public final class DataKey {
             NativeCipher cipher = NATIVE_GCM.get();
             cipher.init(true, encoded(), nonce);
             try {
-cipher.update(take(plain, length), take(out.put(nonce), length), length);
-            cipher.writeTag(take(out, TAG_BYTES));
+                cipher.update(take(plain, length), take(out.put(nonce), length), length);
+                cipher.writeTag(take(out, TAG_BYTES));
             } finally {
-Reference.reachabilityFence(plain);
-            Reference.reachabilityFence(out);
-}
+                Reference.reachabilityFence(plain);
+                Reference.reachabilityFence(out);
+            }
             return;
         }
         try {
@@ -107,11 +107,11 @@ Reference.reachabilityFence(plain);
         encrypted.get(nonce);
         if (isNative(encrypted, out)) {
             try {
-return decryptNatively(nonce, encrypted, out);
-} finally {
-Reference.reachabilityFence(encrypted);
-Reference.reachabilityFence(out);
-}
+                return decryptNatively(nonce, encrypted, out);
+            } finally {
+                Reference.reachabilityFence(encrypted);
+                Reference.reachabilityFence(out);
+            }
         }
         try {
             cipher(Cipher.DECRYPT_MODE, nonce).doFinal(encrypted, out);

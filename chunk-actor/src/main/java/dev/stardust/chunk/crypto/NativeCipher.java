@@ -22,7 +22,8 @@ final class NativeCipher {
 
     static final boolean AVAILABLE = C != null && acceptsNonces();
 
-    private final ByteBuffer argument = ByteBuffer.allocateDirect(2 * DataKey.BYTES).order(ByteOrder.LITTLE_ENDIAN);
+    private final ByteBuffer argument =
+            ByteBuffer.allocateDirect(2 * DataKey.BYTES).order(ByteOrder.LITTLE_ENDIAN);
     private final long address = NativeBuffer.addressOf(argument);
     private final long handle;
     private boolean encrypting;
@@ -37,7 +38,8 @@ final class NativeCipher {
 
     private static CryptoLibrary load() {
         try {
-            CryptoLibrary library = LibraryLoader.create(CryptoLibrary.class).failImmediately().load("libgcrypt.so.20");
+            CryptoLibrary library =
+                    LibraryLoader.create(CryptoLibrary.class).failImmediately().load("libgcrypt.so.20");
             return library.gcry_check_version("1.8.0") == 0 ? null : library;
         } catch (LinkageError e) {
             return null;
@@ -79,7 +81,10 @@ final class NativeCipher {
     }
 
     void update(long in, long out, int length) {
-        check(encrypting ? C.gcry_cipher_encrypt(handle, out, length, in, length) : C.gcry_cipher_decrypt(handle, out, length, in, length));
+        check(
+                encrypting
+                        ? C.gcry_cipher_encrypt(handle, out, length, in, length)
+                        : C.gcry_cipher_decrypt(handle, out, length, in, length));
     }
 
     void writeTag(long tag) {

@@ -24,6 +24,6 @@ public interface Xts {
         cipher.init(
                 encrypts,
                 ByteBuffer.allocate(2 * DataKey.BYTES).put(data).put(tweak).array());
-return cipher::block;
+        return cipher::block;
     }
 }

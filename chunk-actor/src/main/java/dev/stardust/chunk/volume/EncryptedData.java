@@ -1,11 +1,11 @@
 package dev.stardust.chunk.volume;
 
-import org.agrona.UnsafeApi;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.crypto.Xts;
 import dev.stardust.chunk.store.NativeFile;
 import java.io.IOException;
+import org.agrona.UnsafeApi;
 
 /**
  * A data area whose blocks are encrypted with XTS. A stored sector of zeros stands for zeros, so holes work as in a
@@ -93,7 +93,8 @@ final class EncryptedData implements DeltaData {
             decryption.apply((offset + at) / BLOCK_BYTES, stored.address() + at, address + at);
         }
         for (int at = 0; at < length; at += SECTOR_BYTES) {
-            if (UnsafeApi.getLong(stored.address() + at) == 0 && NativeBuffer.isZero(stored.address() + at, SECTOR_BYTES)) {
+            if (UnsafeApi.getLong(stored.address() + at) == 0
+                    && NativeBuffer.isZero(stored.address() + at, SECTOR_BYTES)) {
                 NativeBuffer.zero(address + at, SECTOR_BYTES);
             }
         }

@@ -1,23 +1,25 @@
 package dev.stardust.cluster.registry;
 
-import org.junit.jupiter.api.Tag;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
 import dev.stardust.cluster.security.keys.ClusterKeyStore;
-import java.nio.file.Files;
 import dev.stardust.cluster.security.keys.HostKeys;
 import java.io.IOException;
 import java.net.InetAddress;
-import java.util.List;
-import java.nio.file.Path;
 import java.net.ServerSocket;
-import java.util.Set;
 import java.nio.charset.StandardCharsets;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
-import static org.junit.jupiter.api.Assertions.assertEquals;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
 @Tag("soak")
 @Timeout(120)
 class RaftFileEncryptionTest {
@@ -36,7 +38,9 @@ class RaftFileEncryptionTest {
 
     private static void write(Registry registry, String prefix, int count) {
         for (int i = 0; i < count; i++) {
-            registry.commit(new Txn(prefix + i, List.of(), List.of(new Op.Put(prefix + i, SECRET.repeat(2_000))))).toCompletableFuture().join();
+            registry.commit(new Txn(prefix + i, List.of(), List.of(new Op.Put(prefix + i, SECRET.repeat(2_000)))))
+                    .toCompletableFuture()
+                    .join();
         }
     }
 
@@ -72,7 +76,11 @@ class RaftFileEncryptionTest {
             one.addPeer("two", joining.address()).toCompletableFuture().join();
             write(one, "new/", 10);
             RegistryState state = two.current().toCompletableFuture().join();
-            assertEquals(80, state.under("").stream().filter(entry -> entry.value().equals(SECRET.repeat(2_000))).count());
+            assertEquals(
+                    80,
+                    state.under("").stream()
+                            .filter(entry -> entry.value().equals(SECRET.repeat(2_000)))
+                            .count());
         }
         assertEquals(Set.of(), filesWith(SECRET));
         assertEquals(Set.of("snapshot"), filesWith("STDREGEN"));

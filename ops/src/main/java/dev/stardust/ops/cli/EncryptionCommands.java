@@ -1,10 +1,9 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.ops.launch.TokenFile;
-
 import dev.stardust.cluster.security.KeyEnvelope;
 import dev.stardust.cluster.security.keys.HostKeys;
 import dev.stardust.hypervisor.libc.OwnerOnly;
+import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Encryption;
 import dev.stardust.ops.resource.Encryption.ClusterProgress;
@@ -18,7 +17,6 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

@@ -101,6 +101,11 @@ public final class EncryptionRuntime {
                 layers,
                 chunks,
                 bucket,
-                done ? null : conversion.problem().or(member.buckets()::encryptionProblem).orElse(null));
+                done
+                        ? null
+                        : conversion
+                                .problem()
+                                .or(member.buckets()::encryptionProblem)
+                                .orElse(null));
     }
 }

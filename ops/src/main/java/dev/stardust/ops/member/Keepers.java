@@ -61,7 +61,8 @@ public final class Keepers implements AutoCloseable {
                 member.hostDesk(),
                 events,
                 vm -> member.withFiles(() -> disks.afterFailover(vm))));
-        collector = new Collector(member.registry(), member.catalog(), member.hosts(), events, collection, member.buckets());
+        collector = new Collector(
+                member.registry(), member.catalog(), member.hosts(), events, collection, member.buckets());
         components.add(collector);
         components.add(new VoterReconciler(member.registry(), member.catalog(), events));
     }

@@ -1,8 +1,8 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.chunk.s3.BucketTier;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.ChunkPeers;
+import dev.stardust.chunk.s3.BucketTier;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.cluster.membership.ClusterNode;
 import dev.stardust.cluster.membership.HostAddress;

@@ -1,8 +1,8 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.chunk.s3.BucketUrl;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.oci.Registries;
+import dev.stardust.chunk.s3.BucketUrl;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.stream.DatagramSize;
@@ -71,8 +71,19 @@ public record Settings(
         int copyMibs,
         boolean insecure,
         Map<String, String> storage) {
-    private static final Set<String> STORAGE_FLAGS =
-            Set.of("--l4-url", "--master-key-file", "--master-key-command", "--recovery-key-file", "--serve-images", "--serve-images-address", "--l2-dir", "--l2-size", "--l3-dir", "--l3-size", "--tier-watermarks", "--tier-cold-after");
+    private static final Set<String> STORAGE_FLAGS = Set.of(
+            "--l4-url",
+            "--master-key-file",
+            "--master-key-command",
+            "--recovery-key-file",
+            "--serve-images",
+            "--serve-images-address",
+            "--l2-dir",
+            "--l2-size",
+            "--l3-dir",
+            "--l3-size",
+            "--tier-watermarks",
+            "--tier-cold-after");
 
     private static final Set<String> FLAGS = Set.of(
             "--data",
@@ -186,7 +197,8 @@ public record Settings(
         Map<String, String> storage = new HashMap<>();
         STORAGE_FLAGS.forEach(flag -> storage.put(flag, value(flags, environment, file, flag, "")));
         storage.values().removeIf(String::isEmpty);
-        storage.computeIfPresent("--l4-url", (flag, url) -> BucketUrl.parse(url, environment).toString());
+        storage.computeIfPresent(
+                "--l4-url", (flag, url) -> BucketUrl.parse(url, environment).toString());
         return new Settings(
                 data,
                 value(flags, environment, file, "--name", defaultName()),

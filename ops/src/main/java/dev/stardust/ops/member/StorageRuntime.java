@@ -1,17 +1,14 @@
 package dev.stardust.ops.member;
 
-import dev.stardust.chunk.s3.Bucket;
-import dev.stardust.chunk.s3.BucketTier;
-import dev.stardust.chunk.s3.BucketUrl;
-import dev.stardust.vm.catalog.HostEntry;
-import java.util.Map;
-import java.util.Optional;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.arrival.DiskMender;
 import dev.stardust.chunk.format.DiskFile;
 import dev.stardust.chunk.memory.MemoryTier;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.ChunkPeers;
+import dev.stardust.chunk.s3.Bucket;
+import dev.stardust.chunk.s3.BucketTier;
+import dev.stardust.chunk.s3.BucketUrl;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.ring.RingView;
@@ -22,12 +19,15 @@ import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.libc.Sockets;
 import dev.stardust.vm.actor.FirstReads;
 import dev.stardust.vm.actor.VmDisks;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.start.BootSets;
 import dev.stardust.vm.start.HostDisks;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Path;
+import java.util.Map;
+import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

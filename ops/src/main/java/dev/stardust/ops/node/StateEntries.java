@@ -1,7 +1,7 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.chunk.s3.BucketState;
 import com.fasterxml.jackson.core.type.TypeReference;
+import dev.stardust.chunk.s3.BucketState;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Op;

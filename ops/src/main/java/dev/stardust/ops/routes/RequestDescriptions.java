@@ -1,7 +1,6 @@
 package dev.stardust.ops.routes;
 
 import dev.stardust.ops.resource.Buckets;
-import dev.stardust.ops.resource.Distribution;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Deployments;

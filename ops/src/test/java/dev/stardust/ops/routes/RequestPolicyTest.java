@@ -1,16 +1,16 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.resource.Encryption;
-import dev.stardust.ops.resource.Distribution;
-import dev.stardust.ops.resource.Buckets;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
 import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.resource.Buckets;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.Distribution;
+import dev.stardust.ops.resource.Encryption;
 import dev.stardust.ops.resource.GuestGc;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Images;
@@ -43,7 +43,7 @@ class RequestPolicyTest {
                 Bundles.class,
                 Checks.class,
                 Clusters.class,
-            Encryption.class,
+                Encryption.class,
                 Deployments.class,
                 Distribution.class,
                 Guests.class,

@@ -1,21 +1,21 @@
 package dev.stardust.vm.disk;
 
-import dev.stardust.chunk.crypto.DataKey;
-import java.io.InputStream;
-import dev.stardust.chunk.crypto.Keyring;
-import java.nio.charset.StandardCharsets;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.chunk.crypto.DataKey;
+import dev.stardust.chunk.crypto.Keyring;
 import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.Volume;
 import dev.stardust.chunk.volume.WriteBatch;
 import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
 import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -1,10 +1,10 @@
 package dev.stardust.chaos.bench.store;
 
-import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.manifest.RawFile;
 import dev.stardust.chunk.offline.LocalStore;
+import dev.stardust.chunk.store.ChunkStore;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;

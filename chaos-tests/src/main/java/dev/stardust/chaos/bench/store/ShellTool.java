@@ -50,15 +50,15 @@ record ShellTool(String name, List<String> programs, String create, String inges
     }
 
     static StoreTool borg(String name, String encryption) {
-return new ShellTool(
-                        name,
-                        List.of("borg"),
-                        "borg init -e " + encryption + " $R",
-                        "cd ${I%/*} && borg create --sparse -C zstd,3 --chunker-params buzhash,15,17,16,4095 $R::$N $N",
-                        "cd ${T%/*} && borg extract --sparse $R::$N && mv $N $T");
-}
+        return new ShellTool(
+                name,
+                List.of("borg"),
+                "borg init -e " + encryption + " $R",
+                "cd ${I%/*} && borg create --sparse -C zstd,3 --chunker-params buzhash,15,17,16,4095 $R::$N $N",
+                "cd ${T%/*} && borg extract --sparse $R::$N && mv $N $T");
+    }
 
-@Override
+    @Override
     public void create(Path repository) {
         run(create, repository, null, null);
     }
@@ -75,13 +75,19 @@ return new ShellTool(
 
     private static Timing run(String script, Path repository, Path image, Path target) {
         Map<String, String> environment = new TreeMap<>(Map.of(
-                "R", repository.toString(),
-                "STARDUST", Report.home().toAbsolutePath().resolve("stardust").toString(),
+                "R",
+                repository.toString(),
+                "STARDUST",
+                Report.home().toAbsolutePath().resolve("stardust").toString(),
                 // A private home directory, so that no cache from another run helps.
-                "HOME", repository.resolveSibling("home").toString(),
-                "RESTIC_PASSWORD", "none",
-"BORG_PASSPHRASE", "none",
-                "BORG_UNKNOWN_UNENCRYPTED_REPO_ACCESS_IS_OK", "yes"));
+                "HOME",
+                repository.resolveSibling("home").toString(),
+                "RESTIC_PASSWORD",
+                "none",
+                "BORG_PASSPHRASE",
+                "none",
+                "BORG_UNKNOWN_UNENCRYPTED_REPO_ACCESS_IS_OK",
+                "yes"));
         if (image != null) {
             environment.put("I", image.toString());
             environment.put("N", image.getFileName().toString());

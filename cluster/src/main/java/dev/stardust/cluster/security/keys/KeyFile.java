@@ -101,13 +101,14 @@ final class KeyFile {
         if (key.isEmpty() || isWrappedBy(next.get(0))) {
             return;
         }
-        try (FileChannel old = Files.isWritable(path) && isOnlyName() ? FileChannel.open(path, StandardOpenOption.WRITE) : null) {
-store(key.get(), false);
+        try (FileChannel old =
+                Files.isWritable(path) && isOnlyName() ? FileChannel.open(path, StandardOpenOption.WRITE) : null) {
+            store(key.get(), false);
             // The freed block would otherwise keep the key in plain text, or under a retired master key.
             if (old != null) {
-old.write(ByteBuffer.allocate(MAX_BYTES));
-            old.force(false);
-}
+                old.write(ByteBuffer.allocate(MAX_BYTES));
+                old.force(false);
+            }
         } finally {
             masters = isWrappedBy(next.get(0)) ? next : previous;
         }
@@ -115,7 +116,9 @@ old.write(ByteBuffer.allocate(MAX_BYTES));
 
     /** Another link to the file may be the user's backup. */
     private boolean isOnlyName() throws IOException {
-        return !Files.isSymbolicLink(path) && path.getFileSystem().supportedFileAttributeViews().contains("unix") && Files.getAttribute(path, "unix:nlink").equals(1);
+        return !Files.isSymbolicLink(path)
+                && path.getFileSystem().supportedFileAttributeViews().contains("unix")
+                && Files.getAttribute(path, "unix:nlink").equals(1);
     }
 
     private byte[] content(ClusterKey key) {

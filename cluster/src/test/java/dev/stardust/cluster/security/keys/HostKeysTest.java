@@ -1,20 +1,22 @@
 package dev.stardust.cluster.security.keys;
 
-import java.nio.file.Files;
-import java.util.HexFormat;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
-import java.nio.file.Path;
-import java.nio.charset.StandardCharsets;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.Test;
-import static org.junit.jupiter.api.Assertions.assertArrayEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertThrows;
+import org.junit.jupiter.api.io.TempDir;
+
 class HostKeysTest {
     private static final String OLD = "a".repeat(32);
     private static final String NEW = "b".repeat(32);
@@ -43,7 +45,8 @@ class HostKeysTest {
 
     @Test
     void plainKeyFileIsWrappedAndOverwritten() throws IOException {
-        String secret = Files.readString(Files.write(file(), key.encoded())).strip().split(" ", -1)[2];
+        String secret =
+                Files.readString(Files.write(file(), key.encoded())).strip().split(" ", -1)[2];
         try (InputStream formerBlocks = Files.newInputStream(file())) {
             assertEquals(Optional.of(key.id()), open(OLD).id());
             assertFalse(Files.readString(file()).contains(secret));
@@ -78,7 +81,8 @@ class HostKeysTest {
         String before = Files.readString(file());
         HostKeys locked = open(NEW);
         assertTrue(locked.whyLocked().orElseThrow().endsWith("another master key"));
-        assertThrows(IOException.class, () -> locked.install(ClusterKey.generate().encoded()));
+        assertThrows(
+                IOException.class, () -> locked.install(ClusterKey.generate().encoded()));
         assertEquals(before, Files.readString(file()));
         locked.install(key.encoded());
         assertArrayEquals(dataKey, open(NEW).dataKey());
@@ -88,9 +92,20 @@ class HostKeysTest {
 
     @Test
     void formatsAreStable() throws IOException {
-        Files.writeString(file(), "stardust-wrapped-key-1 7dac60df8d33f30c44669ef9262f17f5 e60b305d8dd4e053b3da6a62" + "f5e18998:zX8_cNICaSCJ0gKsY-Er6NEZwtTQTz_p9D1Y2lhJwaVg9saBanDaDkQDB0STquc_dmy8BVh" + "qQKu0DTfcezDjljLpalcvl_5917g52DOLKwlVVBd_FqsXRLh1_lHvP127mdAfA0M-G4o4mD2FQjMW5jm" + "xo_Lk6ilJVP4fD6e2G3afwylJW4YRzQR0QVqsOZLnH7havYg");
-HexFormat hex = HexFormat.of();
-assertEquals("ba9cc05e3dc31e18acdb1c980e5870f9446211d08285251ad5e29654a9825770", hex.formatHex(open(OLD).dataKey()));
-assertArrayEquals(new byte[] {1, 2, 3}, open(OLD).plain(hex.parseHex("02e81664f9a38344fb901e0f2e0c78ff509f78291a950215871213e79c82b97d8322a838")));
+        Files.writeString(
+                file(),
+                "stardust-wrapped-key-1 7dac60df8d33f30c44669ef9262f17f5 e60b305d8dd4e053b3da6a62"
+                        + "f5e18998:zX8_cNICaSCJ0gKsY-Er6NEZwtTQTz_p9D1Y2lhJwaVg9saBanDaDkQDB0STquc_dmy8BVh"
+                        + "qQKu0DTfcezDjljLpalcvl_5917g52DOLKwlVVBd_FqsXRLh1_lHvP127mdAfA0M-G4o4mD2FQjMW5jm"
+                        + "xo_Lk6ilJVP4fD6e2G3afwylJW4YRzQR0QVqsOZLnH7havYg");
+        HexFormat hex = HexFormat.of();
+        assertEquals(
+                "ba9cc05e3dc31e18acdb1c980e5870f9446211d08285251ad5e29654a9825770",
+                hex.formatHex(open(OLD).dataKey()));
+        assertArrayEquals(
+                new byte[] {1, 2, 3},
+                open(OLD)
+                        .plain(hex.parseHex(
+                                "02e81664f9a38344fb901e0f2e0c78ff509f78291a950215871213e79c82b97d8322a838")));
     }
 }
