@@ -1,7 +1,6 @@
 package dev.stardust.chunk.distribution;
 
 import dev.stardust.chunk.s3.Bucket;
-import dev.stardust.vm.catalog.SnapshotEntry.Part;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Optional;

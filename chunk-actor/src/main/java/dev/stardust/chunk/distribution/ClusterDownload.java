@@ -16,6 +16,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -23,6 +24,10 @@ import org.slf4j.LoggerFactory;
 public final class ClusterDownload implements Supply, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterDownload.class);
     private static final int DEMAND_THREADS = 6;
+
+    /** Half the time after which a fetch gives up without asking other hosts. */
+    private static final long DEMAND_TIMEOUT_S = 30;
+
     private static final int PROBE_CHUNKS = 4096;
     /** The threads that are looking for chunks in the cluster. No site must serve their requests. */
     private static final Set<Thread> PROBING = ConcurrentHashMap.newKeySet();
@@ -51,8 +56,13 @@ public final class ClusterDownload implements Supply, AutoCloseable {
         if (offered.isEmpty() || PROBING.contains(Thread.currentThread())) {
             return done;
         }
-        return done.thenComposeAsync(
-                ready -> isComplete(offered) ? done : done.thenRunAsync(() -> fetchNow(offered), demand), lookup);
+        return done.thenComposeAsync(ready -> isComplete(offered) ? done : fetchSoon(offered), lookup);
+    }
+
+    /** Other hosts may have the chunks, so a reader does not wait for a site that hangs. */
+    private CompletableFuture<Void> fetchSoon(List<ChunkId> ids) {
+        CompletableFuture<Void> fetch = CompletableFuture.runAsync(() -> fetchNow(ids), demand);
+        return fetch.completeOnTimeout(null, DEMAND_TIMEOUT_S, TimeUnit.SECONDS);
     }
 
     private boolean isComplete(List<ChunkId> ids) {

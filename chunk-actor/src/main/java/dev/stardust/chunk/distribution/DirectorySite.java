@@ -1,7 +1,6 @@
 package dev.stardust.chunk.distribution;
 
 import dev.stardust.chunk.store.NativeFile;
-import dev.stardust.vm.catalog.SnapshotEntry.Part;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;

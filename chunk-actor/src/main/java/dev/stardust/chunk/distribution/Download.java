@@ -39,7 +39,7 @@ public final class Download {
 
     /**
      * Lists the image's chunks, and stores its metadata. The metadata is downloaded even if the store has it, so that
-     * an image cannot claim a disk of this cluster by the id of its manifest.
+     * an image cannot use a manifest that its site lacks. Data chunks that the store has are not checked that way.
      */
     public ImageChunks list(ChunkId disk, List<ChunkId> files, ChunkId prefetchList) throws IOException {
         PackReader reader = new PackReader();

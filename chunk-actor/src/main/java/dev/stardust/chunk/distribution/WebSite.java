@@ -5,7 +5,6 @@ import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.chunk.http.Proxies;
 import dev.stardust.chunk.oci.Leading;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.vm.catalog.SnapshotEntry.Part;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;

@@ -7,7 +7,6 @@ import dev.stardust.cluster.registry.Entry;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.ops.resource.Uploads.State;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.List;

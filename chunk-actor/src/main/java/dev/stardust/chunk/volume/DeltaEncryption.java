@@ -41,6 +41,7 @@ public final class DeltaEncryption implements AutoCloseable {
     /** The disk offset up to which the copy is complete. */
     private long copied;
 
+    private long uncopiedBytes;
     private IOException failure;
     private boolean committed;
 
@@ -51,6 +52,7 @@ public final class DeltaEncryption implements AutoCloseable {
         DeltaFormat.Header header = DeltaFormat.header(plain);
         FileKey key = FileKey.forNew(path).orElseThrow(() -> new IOException("there is no key to encrypt " + path));
         sizeBytes = header.sizeBytes();
+        uncopiedBytes = plain.dataBytes();
         start = DeltaFormat.dataPosition(sizeBytes);
         cancel(path);
         copy = NativeFile.create(copyOf(path));
@@ -143,13 +145,15 @@ public final class DeltaEncryption implements AutoCloseable {
         if (failure != null) {
             throw failure;
         }
-        headroom.check(copy);
+        headroom.check(copy, Math.max(0, uncopiedBytes)); // A copy that cannot finish must not take the guests' space.
+
         for (long budget = STEP_BYTES; budget > 0 && copied < sizeBytes; ) {
             copied = Math.min(sizeBytes, plain.nextData(start + copied) - start);
             if (copied < sizeBytes) {
                 long end = Math.min(sizeBytes, Math.min(plain.nextHole(start + copied) - start, copied + budget));
                 copyRange(copied, end);
                 budget -= end - copied;
+                uncopiedBytes -= end - copied;
                 copied = end;
             }
         }

@@ -24,10 +24,15 @@ public final class Headroom {
 
     /** @throws DiskFullException if the file's file system has less free space than the reserve */
     void check(NativeFile file) throws IOException {
+        check(file, 0);
+    }
+
+    /** Also requires space for bytes that are yet to be written. */
+    void check(NativeFile file, long plannedBytes) throws IOException {
         file.statfs(statfs.address());
         long blockBytes = statfs.buffer().getLong(NativeFile.BLOCK_BYTES_AT);
         long wanted = of(statfs.buffer().getLong(NativeFile.BLOCKS_AT) * blockBytes);
-        if (statfs.buffer().getLong(NativeFile.AVAILABLE_AT) * blockBytes < wanted) {
+        if (statfs.buffer().getLong(NativeFile.AVAILABLE_AT) * blockBytes < wanted + plannedBytes) {
             throw new DiskFullException(file.path());
         }
     }

@@ -10,7 +10,6 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.manifest.Progress;
-import dev.stardust.ops.resource.Uploads.State;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;

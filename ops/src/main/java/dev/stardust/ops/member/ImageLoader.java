@@ -10,6 +10,7 @@ import dev.stardust.chunk.distribution.Site;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
 import dev.stardust.vm.catalog.ImageLoad;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -34,6 +35,7 @@ import java.util.concurrent.TimeUnit;
 public final class ImageLoader implements AutoCloseable {
     private static final long POLL_MS = 500;
     private static final long MAX_PAUSE_S = 30;
+    private static final long REPORT_INTERVAL_NS = TimeUnit.MINUTES.toNanos(10);
 
     private final Member member;
     private final ScheduledExecutorService poller = Daemons.one("image-loads");
@@ -75,6 +77,7 @@ public final class ImageLoader implements AutoCloseable {
         private final ImageAddress address;
         private final CountDownLatch stopped = new CountDownLatch(1);
         private volatile ClusterDownload supply;
+        private long reportAtNs = System.nanoTime();
 
         Load(String disk, ImageLoad entry) {
             this.disk = disk;
@@ -104,17 +107,19 @@ public final class ImageLoader implements AutoCloseable {
             try {
                 // Also repeats after a success, in case a pull has written the same entry again.
                 for (int attempt = 0; !stopped.await(Math.min(attempt, MAX_PAUSE_S), TimeUnit.SECONDS); attempt++) {
-                    attempt(attempt == 0);
+                    attempt();
                 }
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
             }
         }
 
-        private void attempt(boolean first) {
+        private void attempt() {
             try {
+                // A pull may write an equal entry while the roots are walked.
+                Compare seen = member.catalog().now().unchanged(Kind.IMAGE_LOADS, disk);
                 if (!isNeeded()) {
-                    finish("was cancelled, because nothing uses the image");
+                    finish(seen, "was cancelled, because nothing uses the image");
                     return;
                 }
                 if (supply == null) {
@@ -128,10 +133,11 @@ public final class ImageLoader implements AutoCloseable {
                     ImageChunks chunks = chunks();
                     supply.load(chunks.bootSet());
                     supply.load(chunks.rest());
-                    finish("is complete");
+                    finish(seen, "is complete");
                 }
             } catch (IOException | RuntimeException e) {
-                if (first && !isStopped()) {
+                if (!isStopped() && System.nanoTime() - reportAtNs >= 0) {
+                    reportAtNs = System.nanoTime() + REPORT_INTERVAL_NS;
                     event("is stalled and will be retried. VMs that read missing data wait: " + Causes.text(e));
                 }
             }
@@ -168,10 +174,11 @@ public final class ImageLoader implements AutoCloseable {
             return before == 0 || missing.size() < before;
         }
 
-        private void finish(String outcome) {
+        private void finish(Compare seen, String outcome) {
             boolean removed = member.catalog()
                     .change("finishing the download of image " + address.name(), picture -> {
-                        boolean current = picture.find(Kind.IMAGE_LOADS, disk).equals(Optional.of(entry));
+                        boolean current = picture.find(Kind.IMAGE_LOADS, disk).equals(Optional.of(entry))
+                                && picture.unchanged(Kind.IMAGE_LOADS, disk).equals(seen);
                         return new Change<>(
                                 List.of(picture.unchanged(Kind.IMAGE_LOADS, disk)),
                                 current ? List.of(Kind.IMAGE_LOADS.delete(disk)) : List.of(),

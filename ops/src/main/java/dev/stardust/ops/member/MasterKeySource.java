@@ -10,6 +10,7 @@ import java.io.InterruptedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
@@ -63,7 +64,12 @@ public record MasterKeySource(Settings settings) {
         if (has(FILE) == has(COMMAND)) {
             throw new IOException(has(FILE) ? "both " + FILE + " and " + COMMAND + " are set: remove one" : MISSING);
         }
-        return new String(has(FILE) ? readFile(FILE) : runCommand(), StandardCharsets.ISO_8859_1);
+        byte[] key = has(FILE) ? readFile(FILE) : runCommand();
+        if (has(COMMAND) && !Arrays.equals(key, runCommand())) {
+            throw new IOException(COMMAND
+                    + " printed two different keys, so nothing could be unlocked later: make it print a stored key");
+        }
+        return new String(key, StandardCharsets.ISO_8859_1);
     }
 
     private byte[] readFile(String flag) throws IOException {

@@ -24,6 +24,9 @@ final class RamDirectory implements AutoCloseable {
     /** Names the data directory. The name differs from the shared folder's, whose cleanup must skip this directory. */
     private static final String OWNER = "data-directory";
 
+    /** Names the mount namespace in which the path of the data directory is valid. */
+    private static final String NAMESPACE = "mount-namespace";
+
     private final Path data;
 
     RamDirectory(Path data) {
@@ -37,6 +40,7 @@ final class RamDirectory implements AutoCloseable {
             Path directory = Files.createTempDirectory(memory, PREFIX);
             Files.deleteIfExists(DataLayout.ram(data));
             Files.createSymbolicLink(DataLayout.ram(data), directory);
+            Files.writeString(directory.resolve(NAMESPACE), mountNamespace());
             DurableFiles.replace(directory.resolve(OWNER), data.toString().getBytes(StandardCharsets.UTF_8));
         }
     }
@@ -47,7 +51,15 @@ final class RamDirectory implements AutoCloseable {
         return Files.isSymbolicLink(link)
                 && Files.exists(link.resolve(OWNER))
                 && isOwn(Files.readSymbolicLink(link))
-                && Files.readString(link.resolve(OWNER)).equals(data.toString());
+                && isData(Path.of(Files.readString(link.resolve(OWNER))));
+    }
+
+    private boolean isData(Path owner) throws IOException {
+        return Files.exists(owner) && Files.isSameFile(owner, data);
+    }
+
+    private static String mountNamespace() throws IOException {
+        return Files.readSymbolicLink(Path.of("/proc/self/ns/mnt")).toString();
     }
 
     private static boolean isOwn(Path directory) throws IOException {
@@ -69,6 +81,9 @@ final class RamDirectory implements AutoCloseable {
     }
 
     private static boolean isOrphan(Path directory) throws IOException {
+        if (!Files.readString(directory.resolve(NAMESPACE)).equals(mountNamespace())) {
+            return false;
+        }
         Path link = DataLayout.ram(Path.of(Files.readString(directory.resolve(OWNER))));
         return !Files.isSymbolicLink(link) || !Files.readSymbolicLink(link).equals(directory);
     }

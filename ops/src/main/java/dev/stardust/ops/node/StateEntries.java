@@ -95,6 +95,7 @@ record StateEntries(Map<String, String> values, long revision) {
                 Kind.VOLUMES,
                 Kind.REPLICAS,
                 Kind.MEMORIES,
+                Kind.IMAGE_LOADS,
                 Kind.MIGRATIONS);
         return without(key -> isOf(key, List.of(Kind.REPLICAS, Kind.MIGRATIONS, Kind.DRAINS)))
                 .with(newer, living)

@@ -78,7 +78,13 @@ final class PublishedImagePull {
                 PublishedImage.parse(manifest.config(), address.name()).adaptedTo(picture.kernels());
         Optional<ImageEntry> same = picture.find(Kind.IMAGES, name)
                 .filter(there -> there.manifest().equals(image.disk()) && Objects.equals(there.boot(), image.boot()));
-        if (request.lazy() && same.isPresent()) {
+        // Parsed again, because the loader must be able to read the longer address.
+        String pinned =
+                ImageAddress.parse(address.pinnedTo(file.manifest()).toString()).toString();
+        boolean loadsFromElsewhere = picture.find(Kind.IMAGE_LOADS, image.disk())
+                .filter(other -> !other.address().equals(pinned))
+                .isPresent();
+        if (request.lazy() && same.isPresent() && !loadsFromElsewhere) {
             return result(name, same.get(), 0, 0, 0);
         }
 
@@ -86,9 +92,7 @@ final class PublishedImagePull {
         ImageChunks chunks = download.list(image.diskId(), image.bootFileIds(), image.bootSetId());
         List<ChunkId> all = chunks.all();
         ImageLoad load = loadsLazily(picture, download, chunks)
-                ? new ImageLoad(
-                        address.pinnedTo(file.manifest()).toString(),
-                        member.identity().hostId())
+                ? new ImageLoad(pinned, member.identity().hostId())
                 : null;
         int needed = load == null
                 ? all.size()

@@ -1,7 +1,6 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.chunk.ring.ChunkNode;
-import dev.stardust.ops.resource.Vms.Vm;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.dedup.Deduplicator;
 import dev.stardust.vm.dedup.HostUsage;
