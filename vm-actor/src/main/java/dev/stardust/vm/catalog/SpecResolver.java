@@ -15,6 +15,7 @@ import dev.stardust.vm.spec.Workload;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeSet;
 
 /** Looks up the images, bases and kernels that a VM's spec names. */
@@ -95,7 +96,8 @@ final class SpecResolver {
                 base.boot(),
                 base.disks(),
                 List.of(),
-                base.extras().withDedup(spec.extras().dedup()),
+                Objects.requireNonNullElse(base.extras(), Extras.NONE)
+                        .withDedup(spec.extras().dedup()),
                 spec.base(),
                 base.memory(),
                 base.state(),
