@@ -77,7 +77,7 @@ public final class DiskMender implements AutoCloseable {
                     IntStream.of(extents)
                             .filter(i -> i >= 0 && i < manifest.count())
                             .filter(i -> underWay.add(manifest.id(i)))
-                            .forEach(i -> mend(manifest.id(i), window(manifest, i)));
+                            .forEach(i -> repair(manifest.id(i), window(manifest, i)));
                 }
             } catch (IOException e) {
                 LOG.warn("cannot repair the damaged chunks of disk {}: {}", root, e.getMessage());
@@ -114,7 +114,7 @@ public final class DiskMender implements AutoCloseable {
         return store.mover().directoryOf(id).orElse(SegmentDirectory.MAIN) == SegmentDirectory.MAIN;
     }
 
-    private void mend(ChunkId id, List<ChunkId> nearby) {
+    private void repair(ChunkId id, List<ChunkId> nearby) {
         try {
             var unused = store.get(id); // The read quarantines the chunk if it is damaged.
         } catch (IOException e) {

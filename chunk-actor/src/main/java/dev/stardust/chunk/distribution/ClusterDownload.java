@@ -2,6 +2,7 @@ package dev.stardust.chunk.distribution;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.ring.Batches;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.Supply;
 import dev.stardust.chunk.store.ChunkTier;
@@ -107,10 +108,10 @@ public final class ClusterDownload implements Supply, AutoCloseable {
     }
 
     private static void probe(ChunkTier tier, List<ChunkId> ids) {
-        for (int from = 0; from < ids.size(); from += PROBE_CHUNKS) {
+        for (List<ChunkId> batch : Batches.of(ids, PROBE_CHUNKS)) {
             PROBING.add(Thread.currentThread());
             try {
-                tier.await(ids.subList(from, Math.min(ids.size(), from + PROBE_CHUNKS)));
+                tier.await(batch);
             } catch (IOException e) {
                 LOG.debug("the cluster lacks chunks of a pulled image: {}", e.getMessage());
             } finally {

@@ -6,6 +6,7 @@ import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.distribution.PackIndex.Slot;
 import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.manifest.Tally;
 import dev.stardust.chunk.store.ChunkStore;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -1,13 +1,11 @@
 package dev.stardust.chunk.distribution;
 
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.ExtentLists;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkSource;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
-import java.nio.IntBuffer;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -50,17 +48,12 @@ public record ImageChunks(
             bootFiles.add(manifest);
         }
         Manifest content = ManifestStore.read(disk, recording, PackIndex.MAX_CHUNKS);
-        IntBuffer reads = ByteBuffer.wrap(prefetchList == null ? new byte[0] : recording.fetch(prefetchList))
-                .order(ByteOrder.LITTLE_ENDIAN)
-                .asIntBuffer();
+        int[] reads = prefetchList == null ? new int[0] : ExtentLists.decode(recording.fetch(prefetchList));
         Set<ChunkId> seen = new HashSet<>(metadata.keySet());
         return new ImageChunks(
                 List.copyOf(metadata.keySet()),
                 bootFiles.stream().flatMap(ImageChunks::ids).filter(seen::add).toList(),
-                IntStream.range(0, reads.limit())
-                        .map(reads::get)
-                        .filter(extent -> extent >= 0 && extent < content.count())
-                        .mapToObj(content::id)
+                ExtentLists.chunks(content, IntStream.of(reads)).stream()
                         .filter(seen::add)
                         .toList(),
                 ids(content).filter(seen::add).toList(),

@@ -7,6 +7,8 @@ import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.distribution.PackIndex.Slot;
 import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.manifest.Tally;
+import dev.stardust.chunk.ring.Batches;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -14,7 +16,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -57,8 +58,8 @@ public final class Publisher {
         }
         List<List<ChunkId>> tasks = new ArrayList<>();
         for (List<ChunkId> section : chunks.sections()) {
-            tasks.addAll(
-                    split(section.stream().filter(id -> !slots.containsKey(id)).toList(), TASK_CHUNKS));
+            tasks.addAll(Batches.of(
+                    section.stream().filter(id -> !slots.containsKey(id)).toList(), TASK_CHUNKS));
         }
         Tally tally = new Tally(progress, 0);
         Parallel.forEach(tasks, task -> pack(task, tally));
@@ -105,7 +106,7 @@ public final class Publisher {
     private void pack(List<ChunkId> ids, Tally tally) throws IOException {
         Pack shared = new Pack(Repository.MAX_PACK_BYTES, tally);
         Pack single = new Pack(FastCdc.MAX_CHUNK_BYTES, tally);
-        for (List<ChunkId> batch : split(ids, BATCH_CHUNKS)) {
+        for (List<ChunkId> batch : Batches.of(ids, BATCH_CHUNKS)) {
             List<byte[]> contents = source.fetch(batch);
             for (int i = 0; i < batch.size(); i++) {
                 StoredChunk chunk = ChunkCodec.encode(batch.get(i), ByteBuffer.wrap(contents.get(i)), ZSTD_LEVEL);
@@ -149,11 +150,5 @@ public final class Publisher {
             pending.clear();
             tally.add(bytes.length);
         }
-    }
-
-    private static List<List<ChunkId>> split(List<ChunkId> ids, int size) {
-        return IntStream.iterate(0, from -> from < ids.size(), from -> from + size)
-                .mapToObj(from -> ids.subList(from, Math.min(ids.size(), from + size)))
-                .toList();
     }
 }

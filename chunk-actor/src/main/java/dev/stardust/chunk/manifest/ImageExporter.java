@@ -35,7 +35,7 @@ public final class ImageExporter {
     public void export(Manifest manifest, NativeFile file, Progress progress) throws IOException {
         file.truncate(manifest.sizeBytes());
         AtomicInteger next = new AtomicInteger();
-        Written written = new Written(manifest.dataBytes(), progress);
+        Tally written = new Tally(progress, manifest.dataBytes());
         try (Pool pool = Pool.of(threads, "image-export")) {
             List<Future<Void>> parts = new ArrayList<>();
             for (int i = 0; i < threads; i++) {
@@ -67,33 +67,16 @@ public final class ImageExporter {
         }
     }
 
-    /** Sums the progress of all threads. */
-    private static final class Written {
-        private final long total;
-        private final Progress progress;
-        private long done;
-
-        Written(long total, Progress progress) {
-            this.total = total;
-            this.progress = progress;
-        }
-
-        synchronized void add(int bytes) {
-            done += bytes;
-            progress.bytes(done, total);
-        }
-    }
-
     /** The work of one thread. */
     private final class Part {
         private final Manifest manifest;
         private final NativeFile file;
-        private final Written written;
+        private final Tally written;
         private final NativeBuffer window = new NativeBuffer(WINDOW_BYTES);
         private long begin;
         private int filled;
 
-        Part(Manifest manifest, NativeFile file, Written written) {
+        Part(Manifest manifest, NativeFile file, Tally written) {
             this.manifest = manifest;
             this.file = file;
             this.written = written;

@@ -3,6 +3,7 @@ package dev.stardust.chunk.s3;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.StoredChunk;
+import dev.stardust.chunk.ring.Batches;
 import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.chunk.store.Root;
 import java.io.IOException;
@@ -204,8 +205,7 @@ public final class BucketCollection {
         /** Keeps the order of the chunks, so that later reads can still be coalesced. */
         private void copy(List<ChunkId> ids) throws IOException {
             try (PackWriter writer = new PackWriter(repository)) {
-                for (int from = 0; from < ids.size(); from += ChunkBatches.SIZE) {
-                    List<ChunkId> batch = ids.subList(from, Math.min(ids.size(), from + ChunkBatches.SIZE));
+                for (List<ChunkId> batch : Batches.of(ids, ChunkBatches.SIZE)) {
                     Map<ChunkId, StoredChunk> read = new ConcurrentHashMap<>();
                     new PackReader(repository, chunk -> {
                                 ChunkCodec.verify(chunk);

@@ -179,11 +179,9 @@ public final class ChunkMover {
 
     /**
      * Moves chunks to a directory, encrypted if the store is. Skips missing chunks, and quarantines damaged ones.
-     *
-     * @return the stored bytes that were freed at the old locations
      */
-    public long move(Collection<ChunkId> ids, SegmentDirectory target, Readers readers) throws IOException {
-        return locked(() -> {
+    public void move(Collection<ChunkId> ids, SegmentDirectory target, Readers readers) throws IOException {
+        locked(() -> {
             Map<ChunkId, Long> copies = new LinkedHashMap<>();
             try {
                 for (ChunkId id : new LinkedHashSet<>(ids)) {
@@ -198,14 +196,17 @@ public final class ChunkMover {
                 }
                 throw e;
             }
-            return replace(copies.keySet(), copies, readers);
+            replace(copies.keySet(), copies, readers);
+            return null;
         });
     }
 
-    /** Deletes chunks that are not pinned, and returns their stored bytes. */
-    public long evict(Collection<ChunkId> ids, Readers readers) throws IOException {
-        return locked(() ->
-                replace(ids.stream().filter(id -> !store.pinned(id)).collect(Collectors.toSet()), Map.of(), readers));
+    /** Deletes chunks that are not pinned. */
+    public void evict(Collection<ChunkId> ids, Readers readers) throws IOException {
+        locked(() -> {
+            replace(ids.stream().filter(id -> !store.pinned(id)).collect(Collectors.toSet()), Map.of(), readers);
+            return null;
+        });
     }
 
     /** Deletes a segment from which all chunks have moved. Does nothing if one remains. */
@@ -277,9 +278,9 @@ public final class ChunkMover {
     }
 
     /** Replaces all records of the chunks with their copies, or with nothing. */
-    private long replace(Set<ChunkId> ids, Map<ChunkId, Long> copies, Readers readers) throws IOException {
+    private void replace(Set<ChunkId> ids, Map<ChunkId, Long> copies, Readers readers) throws IOException {
         if (ids.isEmpty()) {
-            return 0;
+            return;
         }
         Map<Long, ChunkId> old = new HashMap<>();
         for (ChunkId id : ids) {
@@ -294,11 +295,11 @@ public final class ChunkMover {
         }
         walks.forEach(walk -> walk.accept(copies.keySet()));
         readers.redirect(ids);
-        return free(old.keySet());
+        free(old.keySet());
     }
 
-    private long free(Collection<Long> places) throws IOException {
-        long freed = 0;
+    private void free(Collection<Long> places) throws IOException {
+
         for (Map.Entry<Integer, List<Long>> segment : places.stream()
                 .collect(Collectors.groupingBy(ChunkIndex::segment))
                 .entrySet()) {
@@ -308,9 +309,8 @@ public final class ChunkMover {
                     .mapToInt(place -> records.find(ChunkIndex.offset(place)))
                     .filter(i -> i >= 0)
                     .forEach(dead::set);
-            freed += new HolePuncher(store, index, ledger).free(segment.getKey(), records, dead);
+            new HolePuncher(store, index, ledger).free(segment.getKey(), records, dead);
         }
-        return freed;
     }
 
     private List<Long> places(ChunkId id) throws IOException {

@@ -79,8 +79,8 @@ public final class DeltaEncryption implements AutoCloseable {
     }
 
     private static long allocatedBytes(Path path) throws IOException {
-        try (NativeFile file = NativeFile.openRead(path)) {
-            return file.dataBytes();
+        try {
+            return DiskUsage.allocatedBytes(path);
         } catch (NoSuchFileException e) {
             return 0;
         }

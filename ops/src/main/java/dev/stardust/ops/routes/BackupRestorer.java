@@ -1,5 +1,6 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.chunk.ring.Batches;
 import dev.stardust.chunk.s3.BucketEntry;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -171,8 +172,7 @@ final class BackupRestorer {
         List<String> keys = backup.entries().keySet().stream()
                 .filter(key -> hasKey || !key.startsWith(Kind.MEMORIES.key("")))
                 .toList();
-        for (int from = 0; from < keys.size(); from += ENTRIES_PER_CHANGE) {
-            List<String> part = keys.subList(from, Math.min(keys.size(), from + ENTRIES_PER_CHANGE));
+        for (List<String> part : Batches.of(keys, ENTRIES_PER_CHANGE)) {
             await(member.registry()
                     .change(
                             "restoring a backup",

@@ -3,12 +3,12 @@ package dev.stardust.vm.start;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.ExtentLists;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.registry.Compare;
-import dev.stardust.cluster.registry.Entry;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.registry.Txn;
@@ -92,9 +92,9 @@ public final class PrefetchLists {
      * receives them.
      */
     void starts(ChunkId root, Consumer<int[]> first) {
-        Optional<Entry> known = registry.now().get(key(root));
+        Optional<ChunkId> known = listOf(root);
         if (known.isPresent()) {
-            blocking.execute(() -> expect(root, ChunkId.ofHex(known.get().value()), first));
+            blocking.execute(() -> expect(root, known.get(), first));
         } else if (watched.putIfAbsent(root, new LinkedHashSet<>()) == null) {
             CompletableFuture.delayedExecutor(watchMs, TimeUnit.MILLISECONDS, blocking)
                     .execute(() -> save(root, watched.remove(root)));
@@ -115,7 +115,7 @@ public final class PrefetchLists {
         }
         for (ResolvedSpec.Disk disk : vm.disks()) {
             ChunkId root = ChunkId.ofHex(disk.manifest());
-            registry.now().get(key(root)).ifPresent(known -> prefetch(root, ChunkId.ofHex(known.value())));
+            listOf(root).ifPresent(list -> prefetch(root, list));
         }
     }
 
@@ -137,16 +137,11 @@ public final class PrefetchLists {
     private List<ChunkId> chunks(ChunkId root, ChunkId list) {
         try {
             Manifest manifest = ManifestStore.read(root, ring.get());
-            return ids(manifest, list == null ? IntStream.range(0, manifest.count()) : IntStream.of(extents(list)));
+            return ExtentLists.chunks(
+                    manifest, list == null ? IntStream.range(0, manifest.count()) : IntStream.of(extents(list)));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-    }
-
-    private static List<ChunkId> ids(Manifest manifest, IntStream extents) {
-        return extents.filter(extent -> extent >= 0 && extent < manifest.count())
-                .mapToObj(manifest::id)
-                .toList();
     }
 
     /** Returns the chunk that lists a disk's first reads, once they have been recorded. */
@@ -156,14 +151,11 @@ public final class PrefetchLists {
 
     /** Returns the boot set of a disk: the chunks of its first reads. Blocks. */
     public List<ChunkId> bootSet(Manifest manifest, ChunkId list) throws IOException {
-        return ids(manifest, IntStream.of(extents(list)));
+        return ExtentLists.chunks(manifest, IntStream.of(extents(list)));
     }
 
     private int[] extents(ChunkId list) throws IOException {
-        byte[] numbers = ring.get().fetch(list);
-        int[] extents = new int[numbers.length / Integer.BYTES];
-        ByteBuffer.wrap(numbers).order(ByteOrder.LITTLE_ENDIAN).asIntBuffer().get(extents);
-        return extents;
+        return ExtentLists.decode(ring.get().fetch(list));
     }
 
     /** Records that VMs have read these extents of a disk. Does not block. */

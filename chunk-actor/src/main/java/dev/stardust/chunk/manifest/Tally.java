@@ -1,19 +1,17 @@
-package dev.stardust.chunk.distribution;
+package dev.stardust.chunk.manifest;
 
-import dev.stardust.chunk.manifest.Progress;
-
-/** Sums the progress of several threads. */
-final class Tally {
+/** Sums the progress of several threads. Internal: not part of the supported API. */
+public final class Tally {
     private final Progress progress;
     private final long totalBytes;
     private long doneBytes;
 
-    Tally(Progress progress, long totalBytes) {
+    public Tally(Progress progress, long totalBytes) {
         this.progress = progress;
         this.totalBytes = totalBytes;
     }
 
-    synchronized void add(long bytes) {
+    public synchronized void add(long bytes) {
         doneBytes += bytes;
         progress.bytes(doneBytes, totalBytes);
     }
