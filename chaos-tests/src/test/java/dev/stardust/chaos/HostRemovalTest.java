@@ -35,6 +35,7 @@ class HostRemovalTest {
             nodes = cluster.nodes();
             Operator operator = new Operator(nodes, nodes.member("node-1"));
             cluster.run("web", nodes.member("node-2"), 32, GUEST);
+            awaitCopies(operator.at()); // A host that dies before its first replication pass needs --force.
             LocalCluster.killHost(nodes.member("node-3"));
             operator.await("/cluster", "alive", "2");
             operator.out("node rm node-3");

@@ -126,7 +126,6 @@ public final class StoreCommand implements Callable<Integer> {
                 .addTo(report));
         all.put("encrypted-io", (folder, report) -> new GuestIoPart(folder, rounds).addEncryptedTo(report));
         all.put("encrypted-layer", (folder, report) -> new EncryptedLayerPart(folder, rounds).addTo(report));
-        all.put("tools", this::compareTools);
         return all;
     }
 
