@@ -7,6 +7,7 @@ import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.distribution.PackIndex.Slot;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.manifest.Tally;
+import dev.stardust.chunk.s3.Transfers;
 import dev.stardust.chunk.store.ChunkStore;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -97,7 +98,7 @@ public final class Download {
             totalBytes += slot.storedLength();
         }
         Tally tally = new Tally(progress, totalBytes);
-        Parallel.forEach(byPack.values(), slots -> fetchFromPack(slots, tally));
+        Transfers.forEach(byPack.values(), slots -> fetchFromPack(slots, tally));
     }
 
     private void fetchFromPack(List<Slot> planned, Tally tally) throws IOException {

@@ -9,6 +9,7 @@ import dev.stardust.chunk.distribution.PackIndex.Slot;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.manifest.Tally;
 import dev.stardust.chunk.ring.Batches;
+import dev.stardust.chunk.s3.Transfers;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -62,7 +63,7 @@ public final class Publisher {
                     section.stream().filter(id -> !slots.containsKey(id)).toList(), TASK_CHUNKS));
         }
         Tally tally = new Tally(progress, 0);
-        Parallel.forEach(tasks, task -> pack(task, tally));
+        Transfers.forEach(tasks, task -> pack(task, tally));
         List<BlobRef> packs = packsOf(all);
         int bootPacks =
                 packsOf(all.subList(0, all.size() - chunks.rest().size())).size();
@@ -96,7 +97,7 @@ public final class Publisher {
                 .filter(id -> !slots.containsKey(id))
                 .flatMap(id -> index.find(id).stream())
                 .collect(Collectors.groupingBy(Slot::pack));
-        Parallel.forEach(byPack.keySet(), pack -> {
+        Transfers.forEach(byPack.keySet(), pack -> {
             if (repository.has(pack)) {
                 byPack.get(pack).forEach(slot -> slots.put(slot.id(), slot));
             }

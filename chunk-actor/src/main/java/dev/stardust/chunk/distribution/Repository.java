@@ -6,6 +6,7 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.manifest.Tally;
+import dev.stardust.chunk.s3.Transfers;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -143,7 +144,7 @@ public final class Repository {
                 new Tally(progress, blobs.stream().mapToLong(BlobRef::sizeBytes).sum());
         int boot = 1 + manifest.bootPacks();
         for (List<BlobRef> stage : List.of(blobs.subList(0, boot), blobs.subList(boot, blobs.size()))) {
-            Parallel.forEach(stage, blob -> tally.add(blob(blob).length));
+            Transfers.forEach(stage, blob -> tally.add(blob(blob).length));
         }
         return blobs.size();
     }

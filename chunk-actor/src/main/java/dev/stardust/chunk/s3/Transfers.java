@@ -1,12 +1,23 @@
 package dev.stardust.chunk.s3;
 
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.Daemons;
 import java.io.IOException;
+import java.util.Collection;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
 
-/** Runs a limited number of blocking transfers at a time, and starts none after the first failure. */
-final class Transfers implements AutoCloseable {
+/**
+ * Runs a limited number of blocking transfers at a time, and starts none after the first failure.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class Transfers implements AutoCloseable {
+    private static final int DEFAULT_LIMIT = 8;
+    /** Threads are reused, because each has its own codec buffers. */
+    private static final Executor SHARED_THREADS = Executors.newCachedThreadPool(Daemons.named("transfer"));
+
     private final Executor threads;
     private final int limit;
     private final Semaphore free;
@@ -17,10 +28,31 @@ final class Transfers implements AutoCloseable {
         void run() throws IOException;
     }
 
+    /** Transfers one item. */
+    @FunctionalInterface
+    public interface Action<T> {
+        void run(T item) throws IOException;
+    }
+
     Transfers(Executor threads, int limit) {
         this.threads = threads;
         this.limit = limit;
         free = new Semaphore(limit);
+    }
+
+    /** Starts the items in order, eight at a time, and waits for them. Throws an action's exception unwrapped. */
+    public static <T> void forEach(Collection<T> items, Action<T> action) throws IOException {
+        try (Transfers transfers = new Transfers(items.size() == 1 ? Runnable::run : SHARED_THREADS, DEFAULT_LIMIT)) {
+            for (T item : items) {
+                transfers.start(() -> action.run(item));
+            }
+            transfers.await();
+        } catch (IOException e) {
+            if (e.getCause() instanceof RuntimeException cause) {
+                throw cause;
+            }
+            throw e.getCause() instanceof IOException cause ? cause : e;
+        }
     }
 
     /** Starts a transfer once a slot is free. Throws the failure of an earlier one. */
