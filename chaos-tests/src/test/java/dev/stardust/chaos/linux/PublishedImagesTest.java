@@ -1,6 +1,7 @@
 package dev.stardust.chaos.linux;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -13,6 +14,7 @@ import dev.stardust.chaos.s3.S3Server;
 import dev.stardust.chaos.web.Nginx;
 import dev.stardust.chunk.distribution.DistributionException;
 import dev.stardust.chunk.distribution.Site;
+import dev.stardust.chunk.file.Tool;
 import dev.stardust.ops.demo.LocalCluster;
 import java.io.File;
 import java.io.IOException;
@@ -21,6 +23,8 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -152,10 +156,12 @@ class PublishedImagesTest {
                 "blue\n",
                 there.run("exec", "lazy", "sh", "-c", "echo $COLOR").ok().out());
         awaitEvent("else-0", "is stalled");
+        assertTrue(there.run("image", "ls").ok().out().contains("loading"));
         there.run("prune").ok();
         proxy.inject(Fault.NONE);
         assertData(there.run(READ_DATA));
         awaitEvent("else-0", "is complete");
+        assertTrue(there.run("image", "ls").ok().out().contains("ready"));
 
         assertEquals(
                 pair.nodes().client(pair.first()).get("/images/published").requiredAt("/boot/workload"),
@@ -166,6 +172,34 @@ class PublishedImagesTest {
                 .json();
         assertEquals(0, again.get("newChunks").asInt());
         assertServesOnlyImageFiles("http://" + served + "/", withheld);
+        assertOlderVersionStaysTrusted();
+    }
+
+    private void assertOlderVersionStaysTrusted() throws Exception {
+        String hash = there.run("image", "warm", "--boot-only", "-o", "json", url)
+                .json()
+                .path("digest")
+                .asText();
+        there.run("image", "push", "newer", nginx.root().toString()).refused(3, "newer");
+        there.run(
+                        "image",
+                        "import",
+                        "--name",
+                        "newer",
+                        Files.write(folder.resolve("newer"), Arrays.copyOf(data, 1 << 16))
+                                .toString())
+                .ok();
+        there.run("image", "push", "--name", "app", "newer", nginx.root().toString())
+                .ok();
+        there.run("image", "pull", "--trusted-only", url).refused(6, "not signed");
+        JsonNode pinned = there.run("image", "pull", "-o", "json", "--trusted-only", url + "@" + hash)
+                .json();
+        assertEquals("app-" + hash.substring(0, 8), pinned.path("name").asText());
+        there.run("image", "pull", "--name", "app", url + "@" + hash).ok();
+        there.run("image", "pull", url).ok();
+        // This address is valid only without the hash that the loader needs.
+        there.run("image", "pull", "--name", "long", proxy.endpoint() + "/.".repeat(980) + "/app")
+                .refused(2, "invalid address");
     }
 
     private void assertServesOnlyImageFiles(String server, String blob) throws IOException {
@@ -250,6 +284,21 @@ class PublishedImagesTest {
                         .client(pair.first())
                         .post("/images/published/publication", Map.of())
                         .at("/config/bootSet"));
+
+        pair.cli().run("prune").ok();
+        assertTrue(publisherHasBootSet());
+        pair.cli().run("image", "rm", "published").ok();
+        pair.cli().run("prune").ok();
+        pair.cli().run("image", "pull", "--name", "published", url).ok();
+        assertFalse(publisherHasBootSet());
+    }
+
+    private boolean publisherHasBootSet() {
+        return pair.nodes()
+                .client(pair.first())
+                .post("/images/published/publication", Map.of())
+                .path("config")
+                .has("bootSet");
     }
 
     @Test
@@ -273,5 +322,68 @@ class PublishedImagesTest {
         there.run("image", "pull", "--name", "mirror", nginx.root() + "/app@" + hash)
                 .ok();
         assertData(there.run(READ_DATA));
+    }
+
+    @Test
+    @Tag("soak")
+    void loadOverHttpsNeedsThePrivateCaAndSurvivesABadMirror() throws Exception {
+        form(1, "--fast-boot", "off");
+        Path home = nodes.member("else-0").data();
+        there = there.withVariables(Map.of("STARDUST_DATA", home.toString()));
+        String server = startTlsServer();
+        url = "https://" + server + "/app";
+        there.run("image", "pull", url).refused(6, "certs.d");
+        there.run("image", "warm", url).refused(6, "certs.d");
+        Files.copy(
+                folder.resolve("ca.crt"),
+                Files.createDirectories(home.resolve("certs.d/" + server)).resolve("ca.crt"));
+        there.run("image", "warm", url).ok();
+
+        String withheld = withholdBlob();
+        there.run("run", "-d", "--name", "lazy", url).ok();
+        FaultProxy mirror = teardown.add(new FaultProxy(nginx.port()));
+        mirror.inject(request -> request.contains(withheld) ? Fault.THROTTLE : Fault.NONE);
+        there.run("run", "-d", mirror.endpoint() + "/app").refused(125, withheld);
+        proxy.inject(Fault.NONE);
+        awaitEvent("else-0", "is complete");
+        assertData(there.run(READ_DATA));
+
+        there.run("rm", "--force", "lazy").ok();
+        there.run("image", "rm", "app").ok();
+        there.run("prune").ok();
+        assertTrue(there.run("image", "pull", "-o", "json", url)
+                        .json()
+                        .path("newChunks")
+                        .asInt()
+                > 0);
+    }
+
+    /** Serves the repository with a certificate from {@code ca.crt}, and returns the server's host and port. */
+    private String startTlsServer() throws IOException {
+        createCertificate("ca");
+        createCertificate(
+                "server",
+                "-CA",
+                folder + "/ca.crt",
+                "-CAkey",
+                folder + "/ca.key",
+                "-addext",
+                "subjectAltName=IP:127.0.0.1",
+                "-addext",
+                "basicConstraints=CA:FALSE");
+        String server = "127.0.0.1:" + LocalCluster.freePortBase(1);
+        teardown.add(new Nginx(
+                folder.resolve("tls"),
+                "listen " + server + " ssl; ssl_certificate ../server.crt; ssl_certificate_key ../server.key;"
+                        + " location / { proxy_pass " + proxy.endpoint() + "; }"));
+        return server;
+    }
+
+    private void createCertificate(String name, String... options) throws IOException {
+        List<String> command = new ArrayList<>(List.of("openssl", "req", "-x509", "-nodes", "-newkey", "rsa:2048"));
+        Path file = folder.resolve(name);
+        command.addAll(List.of("-subj", "/CN=" + name, "-keyout", file + ".key", "-out", file + ".crt"));
+        command.addAll(List.of(options));
+        Tool.run("openssl", "creating a certificate", command);
     }
 }

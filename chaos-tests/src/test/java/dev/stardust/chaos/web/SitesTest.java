@@ -164,6 +164,15 @@ class SitesTest {
     void bucketTransfersSurviveFaults() throws IOException {
         try (FaultProxy proxy = new FaultProxy(S3Server.shared().port())) {
             transferWithFaults(proxy, S3Server.url("published-with-faults", proxy));
+            proxy.inject(Fault.NONE);
+            int before = proxy.requests().size();
+            assertTrue(push(site(S3Server.url("published-with-faults", proxy))) < 2000);
+            assertEquals(
+                    1,
+                    proxy.requests().stream()
+                            .skip(before)
+                            .filter(request -> request.contains("list-type") && !request.contains("continuation-token"))
+                            .count());
         }
     }
 

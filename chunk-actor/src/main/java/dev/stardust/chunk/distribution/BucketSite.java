@@ -3,10 +3,24 @@ package dev.stardust.chunk.distribution;
 import dev.stardust.chunk.s3.Bucket;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.HashSet;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** A site below a prefix of an S3-compatible bucket. */
-record BucketSite(Bucket bucket) implements Site {
+final class BucketSite implements Site {
+    private final Bucket bucket;
+    /** A push asks for every blob, so each directory is listed only once. Guarded by this. */
+    private final Set<String> listed = new HashSet<>();
+
+    private final Map<String, Long> sizes = new ConcurrentHashMap<>();
+
+    BucketSite(Bucket bucket) {
+        this.bucket = bucket;
+    }
+
     @Override
     public Optional<byte[]> read(String path, int maxBytes) throws IOException {
         return bucket.get(path, maxBytes);
@@ -18,13 +32,19 @@ record BucketSite(Bucket bucket) implements Site {
     }
 
     @Override
-    public boolean has(String path, int sizeBytes) throws IOException {
-        return bucket.list(path).contains(new Bucket.Item(path, sizeBytes));
+    public synchronized boolean has(String path, int sizeBytes) throws IOException {
+        String directory = path.substring(0, path.lastIndexOf('/') + 1);
+        if (!listed.contains(directory)) {
+            bucket.list(directory).forEach(item -> sizes.putIfAbsent(item.key(), item.bytes()));
+            listed.add(directory);
+        }
+        return sizes.getOrDefault(path, -1L) == sizeBytes;
     }
 
     @Override
     public void write(String path, byte[] bytes) throws IOException {
         bucket.put(path, bytes);
+        sizes.put(path, (long) bytes.length);
     }
 
     @Override

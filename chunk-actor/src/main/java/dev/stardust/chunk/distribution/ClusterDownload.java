@@ -4,8 +4,9 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.ring.Batches;
 import dev.stardust.chunk.ring.ChunkNode;
+import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.ring.Supply;
-import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.Daemons;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -14,7 +15,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
@@ -26,12 +27,10 @@ public final class ClusterDownload implements Supply, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterDownload.class);
     private static final int DEMAND_THREADS = 6;
 
-    /** Half the time after which a fetch gives up without asking other hosts. */
+    /** Half the time after which a fetch gives up. */
     private static final long DEMAND_TIMEOUT_S = 30;
 
     private static final int PROBE_CHUNKS = 4096;
-    /** The threads that are looking for chunks in the cluster. No site must serve their requests. */
-    private static final Set<Thread> PROBING = ConcurrentHashMap.newKeySet();
 
     private final Download download;
     private final ChunkNode node;
@@ -54,13 +53,13 @@ public final class ClusterDownload implements Supply, AutoCloseable {
     public CompletableFuture<Void> hurry(Collection<ChunkId> ids) {
         CompletableFuture<Void> done = CompletableFuture.completedFuture(null);
         List<ChunkId> offered = ids.stream().filter(download::offers).toList();
-        if (offered.isEmpty() || PROBING.contains(Thread.currentThread())) {
+        if (offered.isEmpty()) {
             return done;
         }
         return done.thenComposeAsync(ready -> isComplete(offered) ? done : fetchSoon(offered), lookup);
     }
 
-    /** Other hosts may have the chunks, so a reader does not wait for a site that hangs. */
+    /** The timeout also discards queued requests, which would pile up while the site hangs. */
     private CompletableFuture<Void> fetchSoon(List<ChunkId> ids) {
         CompletableFuture<Void> fetch = CompletableFuture.runAsync(() -> fetchNow(ids), demand);
         return fetch.completeOnTimeout(null, DEMAND_TIMEOUT_S, TimeUnit.SECONDS);
@@ -90,7 +89,7 @@ public final class ClusterDownload implements Supply, AutoCloseable {
     /** Like {@link #load(List)}, for an image that no VM uses yet. */
     public static void load(Download download, ChunkNode node, List<ChunkId> ids, Progress progress)
             throws IOException {
-        ChunkTier tier = node.tier();
+        RingTier tier = node.tier();
         if (hasPeers(node) || node.remote().isPresent()) {
             probe(tier, download.missing(ids));
         }
@@ -107,15 +106,12 @@ public final class ClusterDownload implements Supply, AutoCloseable {
         return !node.currentRing().members().equals(Set.of(node.host()));
     }
 
-    private static void probe(ChunkTier tier, List<ChunkId> ids) {
+    private static void probe(RingTier tier, List<ChunkId> ids) {
         for (List<ChunkId> batch : Batches.of(ids, PROBE_CHUNKS)) {
-            PROBING.add(Thread.currentThread());
             try {
-                tier.await(batch);
-            } catch (IOException e) {
-                LOG.debug("the cluster lacks chunks of a pulled image: {}", e.getMessage());
-            } finally {
-                PROBING.remove(Thread.currentThread());
+                tier.bringWithoutSupplies(batch).join();
+            } catch (CompletionException e) {
+                LOG.debug("the cluster lacks chunks of a pulled image: {}", Causes.text(e));
             }
         }
     }

@@ -59,6 +59,13 @@ public record ImageAddress(String location, String name, ChunkId pinned) {
         return new ImageAddress(location, name, manifest);
     }
 
+    /** Returns whether an image's origin, which may be any text or null, is this address apart from the hash. */
+    public boolean isVersionOf(String origin) {
+        return origin != null
+                && origin.replaceFirst("@[0-9a-f]{64}(?=\\?|$)", "")
+                        .equals(pinnedTo(null).toString());
+    }
+
     @Override
     public String toString() {
         String[] parts = location.split("\\?", 2);

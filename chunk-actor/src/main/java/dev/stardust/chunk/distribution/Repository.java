@@ -32,7 +32,8 @@ public final class Repository {
     private static final int MAX_SMALL_FILE_BYTES = 4096;
     private static final int ATTEMPTS = 6;
     private static final Pattern IMMUTABLE = Pattern.compile("blobs/[0-9a-f]{64}|manifests/[0-9a-f]{64}\\.json");
-    private static final Pattern NAME_FILE = Pattern.compile("names/" + ImageAddress.NAME + "\\.json");
+    private static final Pattern NAME_FILE =
+            Pattern.compile("names/" + ImageAddress.NAME + "(\\.[0-9a-f]{64})?\\.json");
 
     private final Site site;
     private final long firstPauseMs;
@@ -66,26 +67,37 @@ public final class Repository {
         return "names/" + name + ".json";
     }
 
+    /** Returns the path of the copy of a signed name file that later pushes leave in place. */
+    static String versionPath(String name, ChunkId manifest) {
+        return namePath(name + "." + manifest);
+    }
+
     public static String manifestPath(ChunkId hash) {
         return "manifests/" + hash + ".json";
     }
 
-    /** Returns an image's name file. A pinned manifest that the name does not refer to counts as unsigned. */
+    /** Returns an image's name file. A pinned version that has none counts as unsigned. */
     public NameFile resolve(ImageAddress address) throws IOException {
-        Optional<NameFile> found = name(address.name());
         if (address.pinned() != null) {
-            return found.filter(file -> file.manifest().equals(address.pinned()))
+            return nameFile(versionPath(address.name(), address.pinned()), address.name())
+                    .filter(file -> file.manifest().equals(address.pinned()))
                     .orElse(new NameFile(address.name(), address.pinned()));
         }
-        return found.orElseThrow(() -> new ClusterException(
-                ErrorCode.NOT_FOUND,
-                "there is no published image " + address.name() + ": " + describe(namePath(address.name()))
-                        + " is missing or not readable. Use the address that 'stardust image push' printed."
-                        + " For a disk file, use 'stardust image import'; for an OCI registry, omit the scheme"));
+        return name(address.name())
+                .orElseThrow(
+                        () -> new ClusterException(
+                                ErrorCode.NOT_FOUND,
+                                "there is no published image " + address.name() + ": "
+                                        + describe(namePath(address.name()))
+                                        + " is missing or not readable. Use the address that 'stardust image push' printed."
+                                        + " For a disk file, use 'stardust image import'; for an OCI registry, omit the scheme"));
     }
 
     Optional<NameFile> name(String name) throws IOException {
-        String path = namePath(name);
+        return nameFile(namePath(name), name);
+    }
+
+    private Optional<NameFile> nameFile(String path, String name) throws IOException {
         Optional<byte[]> bytes = retrying(path, () -> read(path, MAX_SMALL_FILE_BYTES));
         return bytes.isEmpty() ? Optional.empty() : Optional.of(NameFile.parse(bytes.get(), name, describe(path)));
     }
@@ -173,6 +185,9 @@ public final class Repository {
                 .map(ChunkId::hex)
                 .forEachOrdered(json.putArray("manifests")::add);
         write(RECENT, Documents.bytes(json));
+        if (name.signer() != null) {
+            write(versionPath(name.name(), name.manifest()), name.encode());
+        }
         write(namePath(name.name()), name.encode());
     }
 

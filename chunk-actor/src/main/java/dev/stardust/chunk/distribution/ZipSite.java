@@ -31,6 +31,7 @@ public final class ZipSite implements Site {
         ImageManifest manifest = repository.manifest(hash);
         Set<String> paths = new LinkedHashSet<>(List.of(
                 Repository.namePath(address.name()),
+                Repository.versionPath(address.name(), hash),
                 Repository.manifestPath(hash),
                 manifest.index().path()));
         manifest.packs().forEach(pack -> paths.add(pack.path()));

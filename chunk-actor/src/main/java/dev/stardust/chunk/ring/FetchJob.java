@@ -34,6 +34,7 @@ final class FetchJob {
     private static final Logger LOG = LoggerFactory.getLogger(FetchJob.class);
     private static final int LANES = 2;
     private static final long RETRY_MS = 100;
+    private static final long SUPPLY_HEAD_START_MS = 200;
     private static final long DEADLINE_TIMEOUTS = 6;
 
     /** Stands for the remote tier among the hosts. */
@@ -74,10 +75,31 @@ final class FetchJob {
         return System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(DEADLINE_TIMEOUTS * node.timeoutMs());
     }
 
+    /** Asks this host's supplies first. If they are slow, the cluster is asked too, and the first success counts. */
     CompletableFuture<FetchReport> run() {
-        return node.supplied(wanted)
-                .thenRunAsync(this::dropLocal, node.blocking())
-                .thenCompose(ready -> round());
+        if (!node.isSupplied()) {
+            return runWithoutSupplies();
+        }
+        CompletableFuture<Void> supplied = node.supplied(List.copyOf(wanted));
+        return supplied.copy()
+                .completeOnTimeout(null, SUPPLY_HEAD_START_MS, TimeUnit.MILLISECONDS)
+                .thenCompose(ready -> supplied.isDone() ? runWithoutSupplies() : race(supplied));
+    }
+
+    CompletableFuture<FetchReport> runWithoutSupplies() {
+        return CompletableFuture.runAsync(this::dropLocal, node.blocking()).thenCompose(ready -> round());
+    }
+
+    private CompletableFuture<FetchReport> race(CompletableFuture<Void> supplied) {
+        CompletableFuture<FetchReport> result = runWithoutSupplies()
+                .exceptionallyCompose(failure -> supplied.thenCompose(ready -> runWithoutSupplies()));
+        var unused = supplied.thenRunAsync(() -> reportIfComplete().ifPresent(result::complete), node.blocking());
+        return result;
+    }
+
+    private synchronized Optional<FetchReport> reportIfComplete() {
+        dropLocal();
+        return wanted.isEmpty() ? Optional.of(new FetchReport(here, fetched, fetchedBytes)) : Optional.empty();
     }
 
     private synchronized void dropLocal() {

@@ -50,6 +50,11 @@ public final class RingTier implements ChunkTier {
         return new FetchJob(node, ids, store::put).run();
     }
 
+    /** Like {@link #bring}, but asks no {@link Supply} of this host. Internal: not part of the supported API. */
+    public CompletableFuture<FetchReport> bringWithoutSupplies(Collection<ChunkId> ids) {
+        return new FetchJob(node, ids, store::put).runWithoutSupplies();
+    }
+
     @Override
     public byte[] fetch(ChunkId id) throws IOException {
         Optional<byte[]> here = read(id);

@@ -164,6 +164,20 @@ class RepositoryTest {
     }
 
     @Test
+    void pinnedVersionKeepsItsSignatureAfterANewerPush() throws IOException {
+        NameFile old = new NameFile("app", random(1, 1), "A".repeat(43) + "=", "A".repeat(86) + "==");
+        NameFile unsigned = new NameFile("app", random(2, 2));
+        repository.publish(old);
+        repository.publish(unsigned);
+        assertEquals(old, repository.resolve(new ImageAddress("", "app", old.manifest())));
+        String path = "names/app." + old.manifest() + ".json";
+        assertTrue(Repository.isImageFile(path));
+
+        site.files.put(Repository.versionPath("app", unsigned.manifest()), site.files.get(path));
+        assertEquals(unsigned, repository.resolve(new ImageAddress("", "app", unsigned.manifest())));
+    }
+
+    @Test
     void largeChunkIsABlobUnderItsOwnId() throws IOException {
         ChunkId large = random(1, FastCdc.MAX_CHUNK_BYTES);
         assertEquals(

@@ -141,6 +141,26 @@ class ChunkRingTest {
     }
 
     @Test
+    void aHangingSupplyDelaysOnlyChunksThatTheClusterLacks() throws IOException {
+        start(PATIENT_MS);
+        setRing(RING);
+        byte[] stored = chunkOwnedBy("host-a", "host-b");
+        importInto(a, Map.of(Blake3.hash(stored), stored));
+        CompletableFuture<Void> supplied = new CompletableFuture<>();
+        c.node.add(ids -> supplied);
+        byte[] late = chunkOwnedBy("host-b", "host-a");
+        List<ChunkId> lateIds = List.of(Blake3.hash(late));
+        CompletableFuture<FetchReport> waiting = c.node.tier().bring(lateIds);
+
+        assertEquals(1, fetch(c, List.of(Blake3.hash(stored))).fetched());
+        assertThrows(CompletionException.class, c.node.tier().bringWithoutSupplies(lateIds)::join);
+        assertFalse(waiting.isDone());
+        c.store.put(TestChunks.buffer(late));
+        supplied.complete(null);
+        assertEquals(1, waiting.join().here());
+    }
+
+    @Test
     void aFullHostReceivesChunksOnlyIfTooFewOthersHaveSpace() throws IOException {
         start(PATIENT_MS);
         setRing(RING);

@@ -61,7 +61,7 @@ final class ImageCommand {
 
         @Override
         void show(PrintWriter out, JsonNode images) {
-            TextTable table = new TextTable("NAME", "KIND", "SIZE", "BOOT", "MANIFEST", "SHA256");
+            TextTable table = new TextTable("NAME", "KIND", "SIZE", "BOOT", "MANIFEST", "SHA256", "STATUS");
             for (JsonNode i : images) {
                 table.row(
                         i.path("name").asText(),
@@ -69,7 +69,8 @@ final class ImageCommand {
                         Units.bytes(i.path("sizeBytes").asLong()),
                         BootText.of(i.path("boot")),
                         i.path("manifest").asText().substring(0, 12),
-                        i.path("sha256").asText());
+                        i.path("sha256").asText(),
+                        i.path("loading").asBoolean() ? "loading" : "ready");
             }
             table.print(out);
         }

@@ -52,6 +52,7 @@ final class PublishedImages {
             ImageAddress address = new ImageAddress(absolute(location), name, null);
             SigningKey signing = key == null ? null : SigningKey.read(key);
             Repository repository = new Repository(writable(address.location()));
+            client.tree(Images.INSPECT, null, "", image); // Reports an unknown image.
             JsonNode config = supported(() -> client.ask(Distribution.DESCRIBE, null, image))
                     .config();
             PublishedImage settings = PublishedImage.parse(config, name);
@@ -117,11 +118,12 @@ final class PublishedImages {
         }
     }
 
+    /** Sends a request for which "not found" can only mean that the node lacks the route. */
     private static <T> T supported(Supplier<T> request) {
         try {
             return request.get();
         } catch (CliException e) {
-            throw e.getMessage().contains("unknown API route")
+            throw e.exitCode() == CliException.NOT_FOUND
                     ? new CliException(
                             CliException.REFUSED, "the node's version supports only OCI registries: upgrade the node")
                     : e;

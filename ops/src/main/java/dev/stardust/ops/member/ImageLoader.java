@@ -9,7 +9,6 @@ import dev.stardust.chunk.distribution.Repository;
 import dev.stardust.chunk.distribution.Site;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.Daemons;
-import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.vm.catalog.ImageLoad;
 import dev.stardust.vm.catalog.Kind;
@@ -20,7 +19,6 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ScheduledExecutorService;
@@ -176,14 +174,9 @@ public final class ImageLoader implements AutoCloseable {
 
         private void finish(Compare seen, String outcome) {
             boolean removed = member.catalog()
-                    .change("finishing the download of image " + address.name(), picture -> {
-                        boolean current = picture.find(Kind.IMAGE_LOADS, disk).equals(Optional.of(entry))
-                                && picture.unchanged(Kind.IMAGE_LOADS, disk).equals(seen);
-                        return new Change<>(
-                                List.of(picture.unchanged(Kind.IMAGE_LOADS, disk)),
-                                current ? List.of(Kind.IMAGE_LOADS.delete(disk)) : List.of(),
-                                current);
-                    })
+                    .change(
+                            "finishing the download of image " + address.name(),
+                            picture -> entry.removal(picture, disk, seen))
                     .toCompletableFuture()
                     .join();
             if (removed) {

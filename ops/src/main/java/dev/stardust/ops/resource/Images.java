@@ -96,9 +96,20 @@ public final class Images {
      * @param manifest the id of its manifest
      * @param sha256 the hash of the raw disk
      * @param boot its boot options; missing for a plain data disk
+     * @param loading whether its disk is still being downloaded
      */
     public record Image(
-            String name, String manifest, long sizeBytes, String sha256, @DescribedAs(ImageBoot.class) JsonNode boot) {}
+            String name,
+            String manifest,
+            long sizeBytes,
+            String sha256,
+            @DescribedAs(ImageBoot.class) JsonNode boot,
+            boolean loading) {
+        /** Describes an image that is not loading. */
+        public Image(String name, String manifest, long sizeBytes, String sha256, JsonNode boot) {
+            this(name, manifest, sizeBytes, sha256, boot, false);
+        }
+    }
 
     /**
      * An image with its origin and its users.

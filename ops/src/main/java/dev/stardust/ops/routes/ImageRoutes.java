@@ -65,7 +65,7 @@ final class ImageRoutes {
             ImageUse use = unused ? ImageUse.of(picture) : null;
             return picture.all(Kind.IMAGES).entrySet().stream()
                     .filter(image -> use == null || use.isFree(image.getValue()))
-                    .map(image -> describe(image.getKey(), image.getValue()))
+                    .map(image -> describe(picture, image.getKey(), image.getValue()))
                     .toArray(Image[]::new);
         });
     }
@@ -76,7 +76,7 @@ final class ImageRoutes {
             ImageOrigin origin = image.origin() == null ? new ImageOrigin(null, null, null, null) : image.origin();
             ImageUse use = ImageUse.of(picture);
             return new Inspected(
-                    describe(name, image),
+                    describe(picture, name, image),
                     origin.source(),
                     origin.made(),
                     origin.steps().stream()
@@ -142,8 +142,14 @@ final class ImageRoutes {
         });
     }
 
-    private static Image describe(String name, ImageEntry image) {
-        return new Image(name, image.manifest(), image.sizeBytes(), image.sha256(), tree(image.boot()));
+    private static Image describe(Picture picture, String name, ImageEntry image) {
+        return new Image(
+                name,
+                image.manifest(),
+                image.sizeBytes(),
+                image.sha256(),
+                tree(image.boot()),
+                picture.find(Kind.IMAGE_LOADS, image.manifest()).isPresent());
     }
 
     private static JsonNode tree(ImageBoot boot) {

@@ -52,7 +52,7 @@ final class PublishedImagePull {
     private final Distribution.PublishedPull request;
     private final Repository repository;
     private final ImageAddress address;
-    /** The image's origin. Only an image with the same origin is replaced. */
+    /** The image's origin. */
     private final String source;
 
     private final List<String> notes = new ArrayList<>();
@@ -81,9 +81,7 @@ final class PublishedImagePull {
         // Parsed again, because the loader must be able to read the longer address.
         String pinned =
                 ImageAddress.parse(address.pinnedTo(file.manifest()).toString()).toString();
-        boolean loadsFromElsewhere = picture.find(Kind.IMAGE_LOADS, image.disk())
-                .filter(other -> !other.address().equals(pinned))
-                .isPresent();
+        boolean loadsFromElsewhere = loadsFromElsewhere(picture, image, pinned);
         if (request.lazy() && same.isPresent() && !loadsFromElsewhere) {
             return result(name, same.get(), 0, 0, 0);
         }
@@ -91,7 +89,7 @@ final class PublishedImagePull {
         Download download = new Download(repository, manifest, member.store());
         ImageChunks chunks = download.list(image.diskId(), image.bootFileIds(), image.bootSetId());
         List<ChunkId> all = chunks.all();
-        ImageLoad load = loadsLazily(picture, download, chunks)
+        ImageLoad load = !loadsFromElsewhere && loadsLazily(picture, download, chunks)
                 ? new ImageLoad(pinned, member.identity().hostId())
                 : null;
         int needed = load == null
@@ -102,10 +100,11 @@ final class PublishedImagePull {
                 source, Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), image.steps(), null);
         ImageEntry entry = new ImageEntry(image.disk(), chunks.sizeBytes(), image.sha256(), image.boot(), origin);
         String rootDisk = image.bootSet() == null ? image.disk() : entry.defaultRootDisk(new LargerDisks(() -> member));
-        member.catalog()
-                .change("registering image " + name, now -> registration(now, name, image, entry, rootDisk, load))
-                .toCompletableFuture()
-                .join();
+        if (!register(name, image, entry, rootDisk, load)) {
+            load = null;
+            ClusterDownload.load(download, member.chunks(), all, progress);
+            register(name, image, entry, rootDisk, null);
+        }
         if (image.kernel() != null) {
             notes.add("its kernel was imported as " + image.boot().kernel());
         }
@@ -117,24 +116,47 @@ final class PublishedImagePull {
         return result(name, entry, all.size(), download.newChunks(), download.storedBytes());
     }
 
+    /**
+     * Returns whether the disk is loading from another address. Either repository may be broken, so this pull can
+     * neither rely on that download nor replace it. It must load the whole disk itself.
+     */
+    private static boolean loadsFromElsewhere(Picture picture, PublishedImage image, String pinned) {
+        return picture.find(Kind.IMAGE_LOADS, image.disk())
+                .filter(other -> !other.address().equals(pinned))
+                .isPresent();
+    }
+
+    /** Returns false, and changes nothing, if {@code load} would replace a download from another address. */
+    private boolean register(String name, PublishedImage image, ImageEntry entry, String rootDisk, ImageLoad load) {
+        return member.catalog()
+                .change("registering image " + name, now -> registration(now, name, image, entry, rootDisk, load))
+                .toCompletableFuture()
+                .join();
+    }
+
     /** Waits until this node's view has caught up with the leader. */
     private Picture current() {
         return member.catalog().current().toCompletableFuture().join();
     }
 
     private String defaultName(Picture picture) {
-        String name = address.name().replaceAll("[._]", "-");
-        if (!request.lazy() || isReplaceable(picture, name)) {
-            return name;
-        }
-        return name.substring(0, Math.min(name.length(), MAX_NAME_PREFIX)) + "-"
-                + Blake3.hash(source.getBytes(StandardCharsets.UTF_8)).hex().substring(0, 8);
+        String plain = address.name().replaceAll("[._]", "-");
+        String name = address.pinned() == null ? plain : withSuffix(plain, address.pinned());
+        return !request.lazy() || isReplaceable(picture, name)
+                ? name
+                : withSuffix(plain, Blake3.hash(source.getBytes(StandardCharsets.UTF_8)));
     }
 
+    private static String withSuffix(String name, ChunkId hash) {
+        return name.substring(0, Math.min(name.length(), MAX_NAME_PREFIX)) + "-"
+                + hash.hex().substring(0, 8);
+    }
+
+    /** Only another version from the same address replaces an image. */
     private boolean isReplaceable(Picture picture, String name) {
         return picture.find(Kind.IMAGES, name)
-                .map(there ->
-                        there.origin() != null && source.equals(there.origin().source()))
+                .map(there -> there.origin() != null
+                        && address.isVersionOf(there.origin().source()))
                 .orElse(true);
     }
 
@@ -173,10 +195,14 @@ final class PublishedImagePull {
                         > settings.lazyFromBytes() / BundleRoutes.WEB_DIVISOR;
     }
 
-    private Change<Void> registration(
+    private Change<Boolean> registration(
             Picture picture, String name, PublishedImage image, ImageEntry entry, String rootDisk, ImageLoad load) {
         requireReplaceable(picture, name);
-        List<Compare> when = new ArrayList<>(List.of(picture.unchanged(Kind.IMAGES, name)));
+        if (load != null && loadsFromElsewhere(picture, image, load.address())) {
+            return new Change<>(List.of(), List.of(), false);
+        }
+        List<Compare> when = new ArrayList<>(
+                List.of(picture.unchanged(Kind.IMAGES, name), picture.unchanged(Kind.IMAGE_LOADS, image.disk())));
         List<Op> then = new ArrayList<>(List.of(Kind.IMAGES.put(name, entry)));
         String kernel = image.boot() == null ? null : image.boot().kernel();
         if (kernel != null) {
@@ -201,7 +227,7 @@ final class PublishedImagePull {
         } else if (picture.find(Kind.IMAGE_LOADS, image.disk()).isPresent()) {
             then.add(Kind.IMAGE_LOADS.delete(image.disk()));
         }
-        return new Change<>(when, then, null);
+        return new Change<>(when, then, true);
     }
 
     private Pulled result(String name, ImageEntry image, long chunks, long newChunks, long storedBytes) {

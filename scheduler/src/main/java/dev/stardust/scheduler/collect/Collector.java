@@ -52,6 +52,7 @@ public final class Collector implements AutoCloseable {
      */
     private static final long SETTLE_LIMIT_NS = TimeUnit.HOURS.toNanos(2);
 
+    private final Registry registry;
     private final Catalog catalog;
     private final Hosts hosts;
     private final EventLog events;
@@ -83,6 +84,7 @@ public final class Collector implements AutoCloseable {
             EventLog events,
             HostCollection local,
             BucketTier buckets) {
+        this.registry = registry;
         this.local = local;
         this.buckets = buckets;
         this.catalog = catalog;
@@ -148,6 +150,9 @@ public final class Collector implements AutoCloseable {
     private Map<String, Long> collectOnAllHosts(long graceMs) {
         Picture picture = catalog.current().toCompletableFuture().join();
         requireAll(picture);
+        if (local != null) {
+            UnusedPrefetchLists.remove(registry, local.pieces());
+        }
         Round round = new Round(UUID.randomUUID().toString(), picture);
         try {
             Map<String, Long> freed = round.run(graceMs);

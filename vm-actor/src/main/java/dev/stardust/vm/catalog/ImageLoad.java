@@ -1,6 +1,10 @@
 package dev.stardust.vm.catalog;
 
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
 import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -16,5 +20,12 @@ public record ImageLoad(String address, String host) {
     /** Returns the host that must download the image now. */
     public String owner(Set<String> living) {
         return living.isEmpty() || living.contains(host) ? host : Collections.min(living);
+    }
+
+    /** Removes this entry, unless a pull has written it again since {@code seen}. The result is whether it did. */
+    public Change<Boolean> removal(Picture picture, String disk, Compare seen) {
+        boolean current = picture.find(Kind.IMAGE_LOADS, disk).equals(Optional.of(this))
+                && picture.unchanged(Kind.IMAGE_LOADS, disk).equals(seen);
+        return new Change<>(List.of(seen), current ? List.of(Kind.IMAGE_LOADS.delete(disk)) : List.of(), current);
     }
 }
