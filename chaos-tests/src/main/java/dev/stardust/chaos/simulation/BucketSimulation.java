@@ -5,6 +5,7 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.s3.BackupDigests;
 import dev.stardust.chunk.s3.BackupStore;
 import dev.stardust.chunk.s3.BucketBackup;
 import dev.stardust.chunk.s3.BucketCollection;
@@ -19,7 +20,9 @@ import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Optional;
@@ -135,7 +138,8 @@ public final class BucketSimulation {
     }
 
     private PackRepository open(SimulatedBucket.Network network) {
-        return new PackRepository(new SimulatedBucket(objects, network), "cluster", () -> key, Runnable::run, random);
+        return new PackRepository(
+                new SimulatedBucket(objects, network), "cluster", () -> key, fence, Runnable::run, random);
     }
 
     private Work holding(Work work) {
@@ -275,9 +279,20 @@ public final class BucketSimulation {
         }
     }
 
-    private final class Fence implements CollectionFence {
+    private final class Fence implements CollectionFence, BackupDigests {
+        private final Map<String, String> digests = new HashMap<>();
         private String holder = "";
         private Set<String> condemned = Set.of();
+
+        @Override
+        public String digestOf(String backup) {
+            return digests.getOrDefault(backup, "");
+        }
+
+        @Override
+        public void setDigest(String backup, String digest) {
+            digests.put(backup, digest);
+        }
 
         @Override
         public State read() {

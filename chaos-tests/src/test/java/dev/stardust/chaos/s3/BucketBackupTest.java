@@ -5,8 +5,10 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
 import dev.stardust.chaos.s3.FaultProxy.Fault;
 import dev.stardust.ops.demo.LocalCluster;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -42,7 +44,11 @@ class BucketBackupTest {
             old.assertReads("web", "kept", 2);
             assertTrue(old.tier("l4", "reads") > 0);
             old.out("snapshot create web --name saved");
-            old.out("volume create data --size 16MiB");
+            Path files = Files.createDirectory(directory.resolve("files"));
+            Files.writeString(files.resolve("file"), prefix);
+            String disk = directory.resolve("data.ext4").toString();
+            External.run(60, List.of("/sbin/mke2fs", "-q", "-t", "ext4", "-d", files.toString(), disk, "16M"));
+            old.out("volume import data " + disk);
             old.out("cluster backup --to " + url);
             assertTrue(old.out("cluster backup --to " + url).contains(" 0 B uploaded"));
             assertEquals(
@@ -81,6 +87,40 @@ class BucketBackupTest {
             assertTrue(BucketCluster.objects(prefix).size() > objects.size(), "chunks in use stay in every bucket");
             fresh.out("volume export data " + directory.resolve("after"));
             assertEquals(-1, Files.mismatch(directory.resolve("before"), directory.resolve("after")));
+            assertTrue(Files.readString(directory.resolve("after"), StandardCharsets.ISO_8859_1)
+                    .contains(prefix));
+        }
+    }
+
+    @Test
+    @Tag("soak")
+    void aPartialBackupSkipsADeadHostAndAllObjectsWithALostChunk() throws Exception {
+        String url = S3Server.shared().url(prefix);
+        try (BucketCluster old = new BucketCluster(directory.resolve("old"), 3)) {
+            old.importImage("kept", 2);
+            old.importImage("lost", 2);
+            old.startReader("user", "lost");
+            old.assertReads("user", "lost", 2);
+            old.out("volume create away --size 16MiB --host old-3");
+            old.damage("lost");
+            old.operator.type("cluster backup --to " + url).refused(6, "cannot back up images/lost");
+            LocalCluster.killNode(old.nodes.member("old-3"));
+            old.operator.await("/nodes", "", "dead");
+            old.operator.type("cluster backup --to " + url).refused(6, "cannot back up volume away");
+            assertEquals("", old.out("cluster backups ls -q " + url));
+            assertTrue(old.out("cluster backup --partial --to " + url).contains("-partial:"));
+        }
+        try (BucketCluster fresh = new BucketCluster(directory.resolve("new"), 1)) {
+            String warnings = fresh.operator
+                    .type("cluster restore --yes --wait --from " + url)
+                    .ok()
+                    .err();
+            for (String skipped : List.of("images/lost", "vms/user", "volume away")) {
+                assertTrue(warnings.contains("lacks " + skipped), warnings);
+            }
+            assertEquals("kept\n", fresh.out("image ls -q"));
+            fresh.startReader("reader", "kept");
+            fresh.assertReads("reader", "kept", 2);
         }
     }
 
@@ -160,7 +200,8 @@ class BucketBackupTest {
         try (BucketCluster fresh =
                 new BucketCluster(directory.resolve("new"), 1, "STARDUST_MASTER_KEY_FILE=" + master)) {
             fresh.out("cluster encrypt --recovery-key " + recovery);
-            fresh.out("cluster restore --yes --from " + url);
+            fresh.operator.type("cluster restore --yes --from " + url).refused(6, "--allow-unencrypted");
+            fresh.out("cluster restore --yes --allow-unencrypted --from " + url);
             assertEquals("warm\n", fresh.operator.shell("app", "cat /run/persistent/region"));
         }
     }

@@ -6,7 +6,10 @@ import dev.stardust.chaos.Operator;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.File;
 import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
@@ -69,6 +72,23 @@ final class BucketCluster implements AutoCloseable {
     void importImage(String name, int mib) throws Exception {
         out("image import --name " + name + " "
                 + Files.write(nodes.folder().resolve(name + ".raw"), content(name, mib)));
+    }
+
+    /** Damages all copies of one chunk of an image. */
+    void damage(String image) throws IOException {
+        String marker = new String(content(image, 1), 500_000, 16, StandardCharsets.ISO_8859_1);
+        for (Member member : nodes.members()) {
+            for (File segment : member.data().resolve("segments").toFile().listFiles(File::isFile)) {
+                int at = Files.readString(segment.toPath(), StandardCharsets.ISO_8859_1)
+                        .indexOf(marker);
+                if (at >= 0) {
+                    try (RandomAccessFile file = new RandomAccessFile(segment, "rw")) {
+                        file.seek(at);
+                        file.writeLong(0);
+                    }
+                }
+            }
+        }
     }
 
     /** Starts a test guest on the operator's host, which reads and hashes the whole image. */

@@ -26,7 +26,7 @@ import java.util.regex.Pattern;
  * <p>Internal: not part of the supported API.
  */
 public final class BackupStore {
-    /** Ends the name of a backup that lacks some VMs or volumes. */
+    /** Ends the name of a backup that lacks some unreadable objects. */
     public static final String PARTIAL = "-partial";
 
     private static final DateTimeFormatter NAME =
@@ -45,6 +45,15 @@ public final class BackupStore {
     public interface Source {
         /** Returns all of these chunks, or fails. */
         List<StoredChunk> read(List<ChunkId> ids) throws IOException;
+    }
+
+    /** The cluster cannot supply a chunk that the bucket lacks. */
+    public static final class LostChunkException extends IOException {
+        private static final long serialVersionUID = 1;
+
+        LostChunkException(IOException cause) {
+            super(cause.getMessage(), cause);
+        }
     }
 
     private final PackRepository repository;
@@ -68,11 +77,15 @@ public final class BackupStore {
 
     private static List<Listed> list(Bucket bucket, String prefix) throws IOException {
         return bucket.list(prefix).stream()
-                .map(item -> KEY.matcher(item.key()))
-                .filter(Matcher::matches)
-                .map(key -> new Listed(key.group(2), key.group(1), key.group().endsWith(Envelope.ENCRYPTED)))
+                .flatMap(item -> parse(item.key()).stream())
                 .sorted(Comparator.comparing(Listed::name))
                 .toList();
+    }
+
+    static Optional<Listed> parse(String key) {
+        return Optional.of(KEY.matcher(key))
+                .filter(Matcher::matches)
+                .map(parts -> new Listed(parts.group(2), parts.group(1), key.endsWith(Envelope.ENCRYPTED)));
     }
 
     /**
@@ -85,7 +98,17 @@ public final class BackupStore {
         // Waiting for a collection would deadlock, because the collection may be waiting for this backup.
         fence.revoke();
         repository.refreshWithout(fence.read().condemned());
-        ChunkSource pieces = id -> ChunkCodec.decode(source.read(List.of(id)).get(0));
+        Written written = upload(backup, source, progress);
+        write(name, backup);
+        return written;
+    }
+
+    /**
+     * Uploads only the chunks, to find out which part of a backup caused a {@link LostChunkException}. The caller must still
+     * hold back garbage collection since that {@link #create}.
+     */
+    public Written upload(BucketBackup backup, Source source, Progress progress) throws IOException {
+        ChunkSource pieces = id -> readPiece(source, id);
         long total = ChunkBatches.forEach(backup, pieces, batch -> {});
         LongSummaryStatistics done = new LongSummaryStatistics();
         try (PackWriter writer = new PackWriter(repository)) {
@@ -98,21 +121,42 @@ public final class BackupStore {
                         missing.add(id);
                     }
                 }
-                for (StoredChunk chunk : source.read(missing)) {
+                for (StoredChunk chunk : readChunks(source, missing)) {
                     writer.add(chunk);
                     done.accept(chunk.bytes().remaining());
                 }
                 progress.bytes(done.getSum(), Math.round(done.getAverage() * (double) total));
             });
             writer.flush();
-            write(name, backup);
             return new Written(done.getSum(), writer.uploadedBytes());
+        }
+    }
+
+    private byte[] readPiece(Source source, ChunkId id) throws IOException {
+        try {
+            return ChunkCodec.decode(readChunks(source, List.of(id)).get(0));
+        } catch (LostChunkException e) {
+            if (!repository.index().contains(id)) {
+                throw e;
+            }
+            return repository.fetch(id);
+        }
+    }
+
+    private static List<StoredChunk> readChunks(Source source, List<ChunkId> ids) throws LostChunkException {
+        try {
+            return source.read(ids);
+        } catch (IOException e) {
+            throw new LostChunkException(e);
         }
     }
 
     private void write(String name, BucketBackup backup) throws IOException {
         Optional<DataKey> key = repository.key();
         String object = name + Envelope.suffix(key);
+        if (key.isEmpty()) {
+            repository.digests().setDigest(name, backup.digest());
+        }
         repository.bucket().put(key(object), Envelope.BACKUP.seal(object, backup.encode(), key));
         if (!readObject(object).equals(Optional.of(backup))) {
             throw new IOException(repository.bucket().url() + " did not store backup " + name + ": try again");
@@ -132,9 +176,19 @@ public final class BackupStore {
     }
 
     public BucketBackup read(String name) throws IOException {
-        return find(name)
-                .orElseThrow(() -> new IOException("backup " + name + " is no longer in "
-                        + repository.bucket().url()));
+        return find(name).orElseThrow(() -> missing(name));
+    }
+
+    /** Never returns a plain object in place of a backup that was listed as encrypted. */
+    public BucketBackup read(Listed listed) throws IOException {
+        return listed.encrypted()
+                ? readObject(listed.name() + Envelope.ENCRYPTED).orElseThrow(() -> missing(listed.name()))
+                : read(listed.name());
+    }
+
+    private IOException missing(String name) {
+        return new IOException(
+                "backup " + name + " is no longer in " + repository.bucket().url());
     }
 
     private Optional<BucketBackup> readObject(String object) throws IOException {
@@ -144,11 +198,15 @@ public final class BackupStore {
                 : Optional.of(BucketBackup.decode(Envelope.BACKUP.open(object, sealed.get(), repository.key())));
     }
 
-    /** Rewrites a plain backup with the repository's key. */
+    /** Rewrites a plain backup with the repository's key, if this cluster wrote exactly that backup. */
     void encrypt(String name) throws IOException {
         Optional<BucketBackup> plain = readObject(name + Envelope.PLAIN);
         if (plain.isPresent() && repository.key().isPresent()) {
             if (readObject(name + Envelope.ENCRYPTED).isEmpty()) {
+                if (!repository.digests().digestOf(name).equals(plain.get().digest())) {
+                    repository.digests().setDigest(name, ""); // Hosts then report it, and request no more collections.
+                    return;
+                }
                 write(name, plain.get());
             }
             repository.bucket().delete(key(name + Envelope.PLAIN));
@@ -159,6 +217,7 @@ public final class BackupStore {
     public void delete(String name) throws IOException {
         repository.bucket().delete(key(name + Envelope.PLAIN));
         repository.bucket().delete(key(name + Envelope.ENCRYPTED));
+        repository.digests().setDigest(name, "");
     }
 
     private String key(String object) {

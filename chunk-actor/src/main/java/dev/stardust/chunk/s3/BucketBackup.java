@@ -2,6 +2,7 @@ package dev.stardust.chunk.s3;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.chunk.store.Root;
 import java.io.ByteArrayInputStream;
@@ -12,8 +13,10 @@ import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
 
@@ -35,6 +38,15 @@ public record BucketBackup(List<ChunkId> manifests, List<ChunkId> chunks, String
         for (ChunkId manifest : manifests) {
             ManifestStore.forEach(manifest, pieces, needed);
         }
+    }
+
+    /** Returns a hash of the content. It is stored, so it must not depend on the compressor's version. */
+    String digest() {
+        return Sha256.of(hex(manifests) + " " + hex(chunks) + " " + state);
+    }
+
+    private static String hex(List<ChunkId> ids) {
+        return ids.stream().map(id -> HexFormat.of().formatHex(id.toBytes())).collect(Collectors.joining());
     }
 
     byte[] encode() throws IOException {

@@ -6,7 +6,6 @@ import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.store.Root;
-import java.io.File;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,24 +20,32 @@ import java.util.function.Consumer;
  */
 final class BucketDownload {
     private static final long CHECKPOINT_NS = TimeUnit.SECONDS.toNanos(5);
-    private static final long MAX_RESERVE_BYTES = 16L << 30;
-    private static final int CONCURRENT_BATCHES = 2;
+    private static final long SYNC_BYTES = 16 << 20;
+    private static final int CONCURRENT_BATCHES = 3;
 
     private final ChunkNode node;
     private final RingTier ring;
     private final PackRepository repository;
     private final BucketState state;
+    private final DownloadSpace space;
     private final AtomicLong unreadable = new AtomicLong();
     private BucketEntry entry;
     private long visited;
     private long visitedBytes;
+    private long syncedBytes;
+
+    /** The number of chunks; 0 until they are counted. */
+    private volatile long total;
+
     private long checkpointNs = System.nanoTime();
 
-    BucketDownload(ChunkNode node, PackRepository repository, BucketState state, BucketEntry entry) {
+    BucketDownload(
+            ChunkNode node, PackRepository repository, BucketState state, DownloadSpace space, BucketEntry entry) {
         this.node = node;
         this.ring = node.tier();
         this.repository = repository;
         this.state = state;
+        this.space = space;
         this.entry = entry;
     }
 
@@ -52,18 +59,23 @@ final class BucketDownload {
         Root root = restores ? new BackupStore(repository).read(entry.backup()) : (pieces, needed) -> listAll(needed);
         // Only a backup lists the same chunks each time.
         long resumeAt = restores ? entry.downloaded() : 0;
-        long total = ChunkBatches.forEach(root, ring, batch -> {});
-        checkpoint(resumeAt, total);
         try (Transfers batches = new Transfers(repository.threads(), CONCURRENT_BATCHES)) {
+            // Counting also fetches the manifests ahead of the copy.
+            batches.start(() -> total = ChunkBatches.forEach(root, ring, batch -> {}));
             ChunkBatches.forEach(root, ring, batch -> {
                 count(batch);
                 if (visited > resumeAt) {
-                    requireSpace();
+                    space.require();
                     batches.start(() -> copy(batch));
+                    if (visitedBytes - syncedBytes > SYNC_BYTES) {
+                        // Otherwise the disk would be idle until the next checkpoint.
+                        syncedBytes = visitedBytes;
+                        batches.start(node.store()::sync);
+                    }
                     progress.bytes(visitedBytes, Math.round((double) visitedBytes / visited * total));
                     if (System.nanoTime() - checkpointNs > CHECKPOINT_NS) {
                         batches.await();
-                        checkpoint(unreadable.get() == 0 ? visited : entry.downloaded(), total);
+                        checkpoint(unreadable.get() == 0 ? visited : entry.downloaded());
                     }
                 }
             });
@@ -75,15 +87,6 @@ final class BucketDownload {
                     + ". To continue without them, run 'stardust cluster buckets detach --force URL'");
         }
         requireUnchanged(state.remove(entry));
-    }
-
-    /** Leaves space for the VMs that have already started. */
-    private void requireSpace() throws IOException {
-        File device = node.store().mover().home().path(node.store().folder()).toFile();
-        if (device.getUsableSpace() < Math.min(device.getTotalSpace() / 20, MAX_RESERVE_BYTES)) {
-            throw new IOException(
-                    "the download is paused, because " + device + " is nearly full: free space, or set --l4-url");
-        }
     }
 
     private void listAll(Consumer<ChunkId> needed) throws IOException {
@@ -117,7 +120,7 @@ final class BucketDownload {
         }
     }
 
-    private void checkpoint(long done, long total) throws IOException {
+    private void checkpoint(long done) throws IOException {
         ring.sync();
         BucketEntry next = entry.withProgress(done, total);
         requireUnchanged(state.replace(entry, next));

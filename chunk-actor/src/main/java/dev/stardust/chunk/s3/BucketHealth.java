@@ -18,7 +18,8 @@ final class BucketHealth {
         WRITE,
         READ,
         VERIFY,
-        INDEX
+        INDEX,
+        ENCRYPT
     }
 
     @FunctionalInterface

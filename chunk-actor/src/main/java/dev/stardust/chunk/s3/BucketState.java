@@ -24,7 +24,7 @@ import java.util.stream.Stream;
  *
  * <p>Internal: not part of the supported API.
  */
-public final class BucketState implements CollectionFence {
+public final class BucketState implements CollectionFence, BackupDigests {
     public static final String PREFIX = "settings/bucket/";
 
     /** The holder of the fence must renew it within this time, so that a crash does not block evictions. */
@@ -35,6 +35,7 @@ public final class BucketState implements CollectionFence {
 
     private static final String REPOSITORIES = PREFIX + "repositories/";
     private static final String CONDEMNED = PREFIX + "condemned/";
+    private static final String PLAIN_BACKUPS = PREFIX + "plain-backups/";
     private static final String FENCE = PREFIX + "fence";
     private static final String FENCE_LEASE = "bucket-collection";
 
@@ -76,6 +77,24 @@ public final class BucketState implements CollectionFence {
     public boolean remove(BucketEntry expected) throws IOException {
         String key = REPOSITORIES + expected.name();
         return changeIf(key, expected.encode(), new Op.Delete(key));
+    }
+
+    @Override
+    public String digestOf(String backup) throws IOException {
+        return await(registry.current())
+                .get(PLAIN_BACKUPS + backup)
+                .map(BucketState::text)
+                .orElse("");
+    }
+
+    @Override
+    public void setDigest(String backup, String digest) throws IOException {
+        String key = PLAIN_BACKUPS + backup;
+        change(
+                key,
+                old -> old.equals(digest)
+                        ? List.of()
+                        : List.of(digest.isEmpty() ? new Op.Delete(key) : put(key, digest)));
     }
 
     void requestEncryption() throws IOException {

@@ -12,6 +12,8 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.registry.Registry;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.ArrayDeque;
 import java.util.Collection;
@@ -28,18 +30,18 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import javax.net.ssl.SSLEngineResult.Status;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * A host's access to the cluster's buckets. It uploads and evicts to the bucket in the host's settings. It reads from
  * every bucket that the cluster state lists as a source, so evicted chunks stay readable on a host without that
- * setting. A cluster without buckets never loads the AWS SDK.
+ * setting. A host without buckets or credentials never loads the AWS SDK.
  *
  * <p>Internal: not part of the supported API.
  */
@@ -57,6 +59,7 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
     private final ChunkNode node;
     private final Registry registry;
     private final BucketState state;
+    private final DownloadSpace space;
     private final String cluster;
     private final Function<String, Bucket> opener;
     private final BooleanSupplier allHostsReadBuckets;
@@ -98,6 +101,10 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
         this.node = node;
         this.registry = registry;
         this.state = new BucketState(registry);
+        this.space = new DownloadSpace(
+                registry,
+                node.host(),
+                () -> node.store().mover().home().path(node.store().folder()).toFile());
         this.cluster = cluster;
         this.opener = opener;
         this.allHostsReadBuckets = allHostsReadBuckets;
@@ -106,6 +113,19 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
         uploader = tier == null ? null : new Uploader(node, repository(tier));
         Daemons.every(background, POLL_MS, "uploading to the bucket", this::pollUploads);
         Daemons.every(background, POLL_MS, "downloading from the bucket", this::pollDownloads);
+    }
+
+    /** Loads the AWS SDK in the background as soon as the data directory has a credentials file. */
+    public void warmUp(Path data) {
+        AtomicBoolean started = new AtomicBoolean();
+        Runnable poll = () -> {
+            if (!started.get() && Files.exists(data.resolve(S3Credentials.FILE))) {
+                started.set(true);
+                transfers.execute(SdkWarmUp::run);
+            }
+        };
+        poll.run();
+        Daemons.every(background, POLL_MS, "looking for bucket credentials", poll);
     }
 
     public BucketState state() {
@@ -120,7 +140,7 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
         return repositories.computeIfAbsent(
                 List.of(entry.url(), entry.cluster()),
                 key -> new PackRepository(
-                        bucket(entry.url()), entry.cluster(), this::key, transfers, new SecureRandom()));
+                        bucket(entry.url()), entry.cluster(), this::key, state, transfers, new SecureRandom()));
     }
 
     private Optional<DataKey> key() throws IOException {
@@ -299,11 +319,13 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
     private void countPlainObjects() throws IOException {
         for (BucketEntry entry : writable()) {
             if (plainBytes.getOrDefault(entry.url(), 1L) > 0) {
-                long bytes = repository(entry).plainBytes();
-                plainBytes.put(entry.url(), bytes);
-                if (bytes > 0 && !state.read().held()) {
+                PackRepository.PlainObjects plain = repository(entry).plainObjects();
+                plainBytes.put(entry.url(), plain.bytes());
+                if (plain.convertible() && !state.read().held()) {
                     state.requestEncryption();
                     pollsToSkip = 1;
+                } else if (plain.bytes() > 0 && !plain.convertible()) {
+                    pollsToSkip = MAX_BACKOFF_POLLS;
                 }
             }
         }
@@ -317,10 +339,10 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
                 .map(entry -> repository(entry).index())
                 .forEach(finished -> finished.remove(finished.packs().keySet()));
         unchangedSinceNs.keySet().retainAll(pending);
+        space.report(!pending.isEmpty());
         for (BucketEntry entry : pending) {
             long sinceNs = unchangedSinceNs.computeIfAbsent(entry, first -> System.nanoTime());
             if (registry.leaderTerm().isPresent() && System.nanoTime() - sinceNs > DOWNLOAD_AFTER_NS) {
-
                 try {
                     downloadOnce(entry, Progress.NONE);
                 } catch (IOException e) {
@@ -352,7 +374,7 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
             for (BucketEntry entry : state.entries()) {
                 if (entry.name().equals(started.name())) {
                     try {
-                        new BucketDownload(node, repository(entry), state, entry).run(progress);
+                        new BucketDownload(node, repository(entry), state, space, entry).run(progress);
                         downloadProblems.remove(entry.name());
                     } catch (IOException e) {
                         downloadProblems.put(entry.name(), Causes.text(e));

@@ -20,33 +20,65 @@ final class PackIndex implements AutoCloseable {
 
     private final IdTable table = new IdTable();
     private final Map<Integer, String> names = new HashMap<>();
+    private final Map<String, Pack> packs = new TreeMap<>();
+
+    /** The numbers that occur in the table, including those of removed packs. */
     private final BitSet numbers = new BitSet();
-    private final Map<String, Integer> sizes = new TreeMap<>();
+
+    private long staleEntries;
     private long losses;
     private boolean closed;
 
+    private record Pack(int number, int chunks, int bytes) {}
+
     synchronized void add(String pack, List<Location> locations) {
-        if (closed
-                || locations.isEmpty()
-                || sizes.putIfAbsent(pack, locations.get(locations.size() - 1).end()) != null) {
+        if (closed || locations.isEmpty() || packs.containsKey(pack)) {
             return;
         }
         int number = numbers.nextClearBit(0);
         numbers.set(number);
         names.put(number, pack);
+        packs.put(
+                pack,
+                new Pack(
+                        number,
+                        locations.size(),
+                        locations.get(locations.size() - 1).end()));
         for (Location at : locations) {
             table.add(at.id(), ((((long) number << OFFSET_BITS) | at.offset()) << LENGTH_BITS) | at.length());
         }
     }
 
-    synchronized void remove(Set<String> packs) {
-        if (!closed && sizes.keySet().removeAll(packs)) {
-            names.values().removeAll(packs);
+    /** Rebuilds the table only when a quarter of it is stale, so that many small removals take linear time. */
+    synchronized void remove(Set<String> removed) {
+        for (String name : removed) {
+            Pack pack = packs.remove(name);
+            if (pack != null) {
+                names.remove(pack.number());
+                staleEntries += pack.chunks();
+                losses++;
+            }
+        }
+        if (!closed && 4 * staleEntries > table.size()) {
             numbers.clear();
             names.keySet().forEach(numbers::set);
             table.retain(value -> numbers.get(number(value)));
-            losses++;
+            staleEntries = 0;
         }
+    }
+
+    /** Returns the number of entries that removed packs still have in the table. */
+    synchronized long staleEntries() {
+        return staleEntries;
+    }
+
+    private boolean isStale(long value) {
+        return staleEntries > 0 && !names.containsKey(number(value));
+    }
+
+    private List<Long> withoutStale(List<Long> values) {
+        values.removeIf(this::isStale);
+        return values;
     }
 
     /** Returns a chunk's locations, the preferred one first. */
@@ -54,25 +86,27 @@ final class PackIndex implements AutoCloseable {
         if (closed) {
             throw new IOException("the node is shutting down");
         }
-        List<Long> values = table.get(id);
+        List<Long> values = withoutStale(table.get(id));
         values.sort(Comparator.comparing(PackIndex::isDamaged).thenComparing(value -> names.get(number(value))));
         return values.stream().map(value -> location(id, value)).toList();
     }
 
     /** Returns whether the chunk has a copy that is not known to be damaged. */
     synchronized boolean contains(ChunkId id) {
-        return !table.get(id).stream().allMatch(PackIndex::isDamaged);
+        return !withoutStale(table.get(id)).stream().allMatch(PackIndex::isDamaged);
     }
 
     /** A damaged copy is replaced only once, so that a server that corrupts every read does not fill the bucket. */
     synchronized boolean needsUpload(long fingerprint) {
-        List<Long> values = table.getByFingerprint(fingerprint);
+        List<Long> values = withoutStale(table.getByFingerprint(fingerprint));
         return values.isEmpty() || (values.size() == 1 && isDamaged(values.get(0)));
     }
 
     synchronized void setDamaged(Location at, boolean damaged) {
         table.update(at.id(), value -> {
-            if (isDamaged(value) == damaged || !location(at.id(), value).equals(at)) {
+            if (isDamaged(value) == damaged
+                    || isStale(value)
+                    || !location(at.id(), value).equals(at)) {
                 return value;
             }
             losses += damaged ? 1 : 0;
@@ -87,15 +121,17 @@ final class PackIndex implements AutoCloseable {
 
     /** Returns the size of each pack, sorted by name. */
     synchronized Map<String, Integer> packs() {
-        return new TreeMap<>(sizes);
+        Map<String, Integer> sizes = new TreeMap<>();
+        packs.forEach((name, pack) -> sizes.put(name, pack.bytes()));
+        return sizes;
     }
 
     synchronized long chunks() {
-        return table.size();
+        return table.size() - staleEntries;
     }
 
     synchronized long bytes() {
-        return sizes.values().stream().mapToLong(Integer::longValue).sum();
+        return packs.values().stream().mapToLong(Pack::bytes).sum();
     }
 
     private Location location(ChunkId id, long value) {

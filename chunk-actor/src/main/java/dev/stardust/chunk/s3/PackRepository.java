@@ -43,6 +43,7 @@ public final class PackRepository implements AutoCloseable {
     private final Bucket bucket;
     private final String cluster;
     private final KeySource keys;
+    private final BackupDigests digests;
     private final Executor threads;
     private final RandomGenerator random;
     private final PackIndex index = new PackIndex();
@@ -58,10 +59,17 @@ public final class PackRepository implements AutoCloseable {
     private boolean isCurrent;
     private IOException listingFailure;
 
-    public PackRepository(Bucket bucket, String cluster, KeySource keys, Executor threads, RandomGenerator random) {
+    public PackRepository(
+            Bucket bucket,
+            String cluster,
+            KeySource keys,
+            BackupDigests digests,
+            Executor threads,
+            RandomGenerator random) {
         this.bucket = bucket;
         this.cluster = cluster;
         this.keys = keys;
+        this.digests = digests;
         this.threads = threads;
         this.random = random;
     }
@@ -158,12 +166,29 @@ public final class PackRepository implements AutoCloseable {
                 .collect(Collectors.toCollection(TreeSet::new));
     }
 
-    /** Lists the bucket, and returns the size of this cluster's unencrypted packs and backups. */
-    long plainBytes() throws IOException {
-        return health.track(Activity.LIST, () -> bucket.list(prefix())).stream()
-                .filter(item -> item.key().endsWith(Envelope.PLAIN))
-                .mapToLong(Bucket.Item::bytes)
-                .sum();
+    /** The size of the unencrypted packs and backups, and whether a garbage collection would encrypt any of them. */
+    record PlainObjects(long bytes, boolean convertible) {}
+
+    /** Lists the bucket, and reports a backup that must not be encrypted as a problem. */
+    PlainObjects plainObjects() throws IOException {
+        long bytes = 0;
+        boolean convertible = false;
+        String problem = "";
+        for (Bucket.Item item : health.track(Activity.LIST, () -> bucket.list(prefix()))) {
+            if (item.key().endsWith(Envelope.PLAIN)) {
+                bytes += item.bytes();
+                Optional<String> backup = BackupStore.parse(item.key()).map(BackupStore.Listed::name);
+                if (backup.isPresent() && digests.digestOf(backup.get()).isEmpty()) {
+                    problem = "cannot encrypt backup " + backup.get() + ": this cluster has no record of writing it."
+                            + " Check who can write to the bucket, and run 'stardust cluster backups rm URL "
+                            + backup.get() + "'";
+                } else {
+                    convertible = true;
+                }
+            }
+        }
+        health.report(Activity.ENCRYPT, problem);
+        return new PlainObjects(bytes, convertible);
     }
 
     List<ChunkId> chunksIn(String pack) throws IOException {
@@ -254,6 +279,10 @@ public final class PackRepository implements AutoCloseable {
 
     Optional<DataKey> key() throws IOException {
         return keys.get();
+    }
+
+    BackupDigests digests() {
+        return digests;
     }
 
     Bucket bucket() {

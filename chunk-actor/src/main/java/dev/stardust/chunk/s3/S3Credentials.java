@@ -17,8 +17,9 @@ import software.amazon.awssdk.auth.credentials.AwsSessionCredentials;
  * they query instance metadata and run commands.
  */
 final class S3Credentials {
-    private static final String ID = "AWS_ACCESS_KEY_ID";
-    private static final String SECRET = "AWS_SECRET_ACCESS_KEY";
+    static final String FILE = "s3-credentials";
+    static final String ID = "AWS_ACCESS_KEY_ID";
+    static final String SECRET = "AWS_SECRET_ACCESS_KEY";
     private static final String DEFAULT_SECTION = "[default]";
 
     private final String bucket;
@@ -28,7 +29,7 @@ final class S3Credentials {
     S3Credentials(String bucket, Map<String, String> environment, Path data) {
         this.bucket = bucket;
         this.environment = environment;
-        this.file = data == null ? null : data.resolve("s3-credentials");
+        this.file = data == null ? null : data.resolve(FILE);
     }
 
     AwsCredentials resolve() throws IOException {

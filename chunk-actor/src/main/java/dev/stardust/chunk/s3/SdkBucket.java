@@ -24,6 +24,7 @@ import software.amazon.awssdk.core.exception.NonRetryableException;
 import software.amazon.awssdk.core.exception.RetryableException;
 import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.http.SdkHttpClient;
 import software.amazon.awssdk.profiles.ProfileFile;
 import software.amazon.awssdk.regions.Region;
 import software.amazon.awssdk.retries.api.BackoffStrategy;
@@ -48,14 +49,18 @@ final class SdkBucket implements Bucket {
     private final BucketUrl url;
     private final String root;
     private final S3Credentials credentials;
-    private final HttpAccess access;
+    private final SdkHttpClient transport;
     private S3Client client;
 
     SdkBucket(BucketUrl url, S3Credentials credentials, HttpAccess access) {
+        this(url, credentials, new SdkTransport(access));
+    }
+
+    SdkBucket(BucketUrl url, S3Credentials credentials, SdkHttpClient transport) {
         this.url = url;
         this.root = url.prefix().isEmpty() ? "" : url.prefix() + "/";
         this.credentials = credentials;
-        this.access = access;
+        this.transport = transport;
     }
 
     /** Creating the client loads a thousand classes, so it waits for the first request. */
@@ -65,7 +70,7 @@ final class SdkBucket implements Bucket {
         }
         ProfileFile noProfiles = ProfileFile.aggregator().build();
         S3ClientBuilder builder = S3Client.builder()
-                .httpClient(new SdkTransport(access))
+                .httpClient(transport)
                 .region(Region.of(url.region()))
                 // The mode "auto", which a variable could select, queries instance metadata.
                 .defaultsMode(DefaultsMode.STANDARD)

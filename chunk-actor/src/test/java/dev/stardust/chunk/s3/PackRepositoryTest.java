@@ -1,5 +1,6 @@
 package dev.stardust.chunk.s3;
 
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -40,7 +41,7 @@ class PackRepositoryTest {
     private PackRepository repository = open();
 
     private PackRepository open() {
-        return new PackRepository(bucket, "c", () -> key, Runnable::run, random);
+        return new PackRepository(bucket, "c", () -> key, fence, Runnable::run, random);
     }
 
     /** Forgets the index, as a restarted node does. */
@@ -175,10 +176,14 @@ class PackRepositoryTest {
                 .decode(chunks.get(ids.get(0)).bytes().duplicate())
                 .toString();
         String id = new String(ids.get(0).toBytes(), 0, 8, StandardCharsets.ISO_8859_1);
-        assertTrue(bucket.contains(content) && bucket.contains(id) && repository.plainBytes() > 0);
+        assertTrue(bucket.contains(content)
+                && bucket.contains(id)
+                && repository.plainObjects().bytes() > 0);
         key = Optional.of(KEY);
         collect(List.of());
-        assertFalse(bucket.contains(content) || bucket.contains(id) || repository.plainBytes() > 0);
+        assertFalse(bucket.contains(content)
+                || bucket.contains(id)
+                || repository.plainObjects().bytes() > 0);
         assertReadable(ids);
         key = Optional.of(DataKey.generate());
         assertTrue(assertThrows(IOException.class, () -> new BackupStore(repository).read(BACKUP))
@@ -201,6 +206,51 @@ class PackRepositoryTest {
     }
 
     @Test
+    void collectionEncryptsNoBackupThatSomebodyElseWrote() throws IOException {
+        for (boolean replacesOwn : List.of(false, true)) {
+            key = Optional.empty();
+            if (replacesOwn) {
+                backUp(List.of());
+            }
+            String object = BACKUP + ".plain";
+            bucket.objects.put(
+                    "clusters/c/backups/" + object,
+                    Envelope.BACKUP.seal(object, new BucketBackup(List.of(), List.of(), "planted").encode(), key));
+            key = Optional.of(KEY);
+            collect(List.of());
+            BackupStore store = new BackupStore(repository);
+            assertEquals(List.of(new BackupStore.Listed(BACKUP, "c", false)), store.list());
+            assertThrows(IOException.class, () -> store.read(new BackupStore.Listed(BACKUP, "c", true)));
+            assertFalse(repository.plainObjects().convertible());
+            assertTrue(repository.health().problem().contains("backups rm URL " + BACKUP));
+        }
+    }
+
+    @Test
+    void removedPacksDisappearAtOnceWithFewRebuildsOfTheIndex() throws IOException {
+        List<ChunkId> ids = new ArrayList<>();
+        for (int i = 0; i < 300; i++) {
+            ids.addAll(upload(1, 8));
+        }
+        PackIndex index = repository.index();
+        int rebuilds = 0;
+        for (ChunkId id : ids) {
+            index.remove(Set.of(index.locate(id).get(0).pack()));
+            rebuilds += index.staleEntries() == 0 ? 1 : 0;
+            upload(1, 8); // Must not inherit the removed pack's entries.
+            assertEquals(List.of(), index.locate(id));
+            assertTrue(!index.contains(id) && index.needsUpload(id.w1()));
+            assertEquals(300, index.chunks());
+        }
+        assertEquals(3, rebuilds);
+    }
+
+    @Test
+    void sdkWarmsUpWithoutAServer() {
+        assertDoesNotThrow(SdkWarmUp::run);
+    }
+
+    @Test
     void anArchivedPackDoesNotBlockTheOthers() throws IOException {
         upload(1, 8);
         bucket.archived = bucket.objects.firstKey();
@@ -209,7 +259,19 @@ class PackRepositoryTest {
     }
 
     /** Never excludes anybody. BucketSimulation covers concurrency. */
-    private static final class Fence implements CollectionFence {
+    private static final class Fence implements CollectionFence, BackupDigests {
+        private final Map<String, String> digests = new HashMap<>();
+
+        @Override
+        public String digestOf(String backup) {
+            return digests.getOrDefault(backup, "");
+        }
+
+        @Override
+        public void setDigest(String backup, String digest) {
+            digests.put(backup, digest);
+        }
+
         @Override
         public State read() {
             return new State(false, Set.of());

@@ -52,9 +52,12 @@ final class BucketCommands {
     }
 
     /** Prints the content of a backup, and returns its name. */
-    static String previewRestore(ApiClient client, String url, String backup) {
+    static String previewRestore(ApiClient client, String url, String backup, boolean allowUnencrypted) {
         Buckets.RestoreResult plan = Jobs.result(
-                client, Buckets.RESTORE, new Buckets.RestoreRequest(completeUrl(url), backup, false, false), "");
+                client,
+                Buckets.RESTORE,
+                new Buckets.RestoreRequest(completeUrl(url), backup, false, false, allowUnencrypted),
+                "");
         PrintStream out = CliContext.current().out();
         out.println("backup " + plan.name() + " of cluster " + plan.cluster());
         out.println(plan.counts().entrySet().stream()
@@ -67,11 +70,11 @@ final class BucketCommands {
         return plan.name();
     }
 
-    static void restore(ApiClient client, String url, String backup, boolean waits) {
+    static void restore(ApiClient client, String url, String backup, boolean waits, boolean allowUnencrypted) {
         Jobs.run(
                 client,
                 Buckets.RESTORE,
-                new Buckets.RestoreRequest(completeUrl(url), backup, true, waits),
+                new Buckets.RestoreRequest(completeUrl(url), backup, true, waits, allowUnencrypted),
                 "downloading",
                 soFar -> {});
         CliContext.current()

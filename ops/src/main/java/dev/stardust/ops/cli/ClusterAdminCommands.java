@@ -124,7 +124,8 @@ final class ClusterAdminCommands {
 
         @Option(
                 names = "--partial",
-                description = "With --to, skip VMs and volumes that cannot be read, such as those of a dead host.")
+                description =
+                        "With --to, skip objects that cannot be read, such as the VMs and volumes of a dead host.")
         private boolean partial;
 
         @Override
@@ -236,15 +237,15 @@ final class ClusterAdminCommands {
             }
         }
 
-        int restoreFromBucket(String url, String backup, boolean waits) throws IOException {
+        int restoreFromBucket(String url, String backup, boolean waits, boolean allowUnencrypted) throws IOException {
             if (!yes) {
                 CliContext.current().requirePlainJvm(); // The confirmation reads the terminal.
             }
             ApiClient client = node.client();
-            String name = BucketCommands.previewRestore(client, url, backup);
+            String name = BucketCommands.previewRestore(client, url, backup, allowUnencrypted);
             if (!dryRun) {
                 confirm();
-                BucketCommands.restore(client, url, name, waits);
+                BucketCommands.restore(client, url, name, waits, allowUnencrypted);
             }
             return 0;
         }
@@ -337,15 +338,20 @@ final class ClusterAdminCommands {
         @Option(names = "--wait", description = "With --from, wait until all data is downloaded.")
         private boolean waits;
 
+        @Option(
+                names = "--allow-unencrypted",
+                description = "With --from, let an encrypted cluster restore an unencrypted backup.")
+        private boolean allowUnencrypted;
+
         @Override
         public Integer call() throws IOException {
             if (bucket != null && file == null && data == null) {
-                return restoreFromBucket(bucket, name, waits);
+                return restoreFromBucket(bucket, name, waits, allowUnencrypted);
             }
-            if (file == null || looksLikeBucket(file) || bucket != null || name != null || waits) {
+            if (file == null || looksLikeBucket(file) || bucket != null || name != null || waits || allowUnencrypted) {
                 throw new CliException(
                         CliException.USAGE,
-                        "pass either FILE [--data DIR] or --from s3://BUCKET/PREFIX [--backup NAME] [--wait]");
+                        "pass either FILE [--data DIR] or --from s3://BUCKET/PREFIX [--backup NAME] [--wait] [--allow-unencrypted]");
             }
             CliContext.current().requirePlainJvm();
             if (!Files.isRegularFile(file)) {

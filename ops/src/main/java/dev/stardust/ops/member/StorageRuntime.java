@@ -78,6 +78,7 @@ final class StorageRuntime {
                 // These URLs already name their server.
                 url -> Bucket.open(BucketUrl.parse(url, Map.of()), System.getenv(), data),
                 () -> member.catalog().now().allHaveLevel(HostEntry.STORAGE_LEVEL)));
+        buckets.warmUp(data);
         chunks.setRemote(buckets);
         MemoryTier memory = memoryTier(settings, store, components);
         ChunkTier ringTier = chunks.tier();

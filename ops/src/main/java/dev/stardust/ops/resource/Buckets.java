@@ -41,7 +41,7 @@ public final class Buckets {
 
     private Buckets() {}
 
-    /** With {@code partial}, disks and volumes that cannot be read are skipped instead of failing the backup. */
+    /** With {@code partial}, objects that cannot be read are skipped instead of failing the backup. */
     public record BackupRequest(@Needed String url, boolean partial) {}
 
     /** A finished backup. {@code bytes} is the stored size of all its data. */
@@ -55,8 +55,10 @@ public final class Buckets {
      *
      * @param backup the backup's name; missing for the latest
      * @param download whether the job lasts until all data is downloaded
+     * @param allowUnencrypted whether an encrypted cluster accepts an unencrypted backup, which is not authenticated
      */
-    public record RestoreRequest(@Needed String url, String backup, boolean confirmed, boolean download) {}
+    public record RestoreRequest(
+            @Needed String url, String backup, boolean confirmed, boolean download, boolean allowUnencrypted) {}
 
     /** The result or preview of a restore. {@code counts} has the number of images, volumes and so on. */
     public record RestoreResult(String name, String cluster, Map<String, Integer> counts, List<String> warnings) {}

@@ -52,7 +52,7 @@ final class BackupCapture {
         picture = current();
     }
 
-    BackupState run() {
+    void run() {
         RegistryState state = member.registry().now();
         state.under("").stream()
                 .filter(entry -> BackupState.isPortable(entry.key()))
@@ -67,10 +67,14 @@ final class BackupCapture {
                 attempt(Kind.VOLUMES, name, "volume " + name, () -> saveVolume(name));
             }
         }
+    }
+
+    BackupState state() {
         picture.all(Kind.MEMORIES).keySet().stream()
                 .filter(vm -> !vms.containsKey(vm))
                 .forEach(vm -> entries.remove(Kind.MEMORIES.key(vm)));
-        return new BackupState(entries, volumes, vms, KeyEntries.id(state).orElse(null), warnings);
+        return new BackupState(
+                entries, volumes, vms, KeyEntries.id(member.registry().now()).orElse(null), warnings);
     }
 
     boolean isIncomplete() {
@@ -84,15 +88,36 @@ final class BackupCapture {
             if (current().find(kind, name).isEmpty()) {
                 return; // It was removed during the backup.
             }
-            if (!partial) {
-                throw new ClusterException(
-                        ErrorCode.REFUSED,
-                        "cannot back up " + what + ": " + Causes.text(e)
-                                + ". To back up everything else, add --partial");
-            }
-            incomplete = true;
-            warnings.add("the backup lacks " + what + ": " + Causes.text(e));
+            reportUnreadable(what, e);
         }
+    }
+
+    /** Leaves out the object with this key in the cluster state, because some of its chunks are lost. */
+    void skip(String key, Exception cause) {
+        String name = key.substring(key.indexOf('/') + 1);
+        // A boot set only speeds up a start.
+        if (!key.equals(Kind.FIRST_READS.key(name))) {
+            reportUnreadable(key, cause);
+        }
+        entries.remove(key);
+        if (key.equals(Kind.VMS.key(name))) {
+            vms.remove(name);
+        } else if (key.equals(Kind.VOLUMES.key(name))) {
+            volumes.remove(name);
+        } else if (key.equals(Kind.KERNELS.key(name))) {
+            entries.remove(Kind.SETTINGS.key(Kind.DEFAULT_KERNEL), Kind.SETTINGS.write(name));
+        }
+    }
+
+    private void reportUnreadable(String what, Exception cause) {
+        if (!partial) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot back up " + what + ": " + Causes.text(cause)
+                            + ". To back up everything else, add --partial");
+        }
+        incomplete = true;
+        warnings.add("the backup lacks " + what + ": " + Causes.text(cause));
     }
 
     private void saveVm(String name) {

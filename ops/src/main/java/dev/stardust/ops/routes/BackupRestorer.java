@@ -71,15 +71,11 @@ final class BackupRestorer {
     }
 
     /** Checks that the backup can be restored, and describes it. */
-    Buckets.RestoreResult preview(boolean encrypted) {
+    Buckets.RestoreResult preview() {
         if (!current().find(Kind.SETTINGS, STARTED).equals(Optional.of(source.backup()))) {
             requireNoConflicts();
         }
         List<String> warnings = new ArrayList<>(backup.warnings());
-        if (!encrypted && member.store().isEncrypted()) {
-            warnings.add(
-                    "the backup is not encrypted, so anyone with write access to the bucket could have written it");
-        }
         if (!hasKey && !backup.keys(Kind.MEMORIES).isEmpty()) {
             warnings.add("persistent memory starts empty, because this cluster has another key. To keep it, first run"
                     + " 'stardust cluster encrypt --recovery-key FILE' on a new cluster");
@@ -235,8 +231,10 @@ final class BackupRestorer {
     private CompletionStage<Void> start(Picture picture, VmEntry saved) {
         for (VolumeMount mount : saved.spec().extras().volumes()) {
             if (!picture.volumes().containsKey(mount.name())) {
-                return CompletableFuture.failedStage(
-                        new ClusterException(ErrorCode.NOT_FOUND, "its volume " + mount.name() + " was not restored"));
+                return CompletableFuture.failedStage(new ClusterException(
+                        ErrorCode.NOT_FOUND,
+                        "its volume " + mount.name()
+                                + " was not restored. If the backup lacks it, create a volume of that name"));
             }
         }
         VmEntry pinned =

@@ -16,6 +16,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
@@ -92,15 +94,30 @@ record BackupState(
         return new BucketBackup(roots.manifests(), roots.chunks(), Json.write(this));
     }
 
+    /** Returns the roots of each object, by its key in the cluster state. */
+    Map<String, BucketBackup> rootsByKey() {
+        Map<String, Roots> roots = new TreeMap<>();
+        addRoots(key -> roots.computeIfAbsent(key, absent -> new Roots()));
+        Map<String, BucketBackup> objects = new TreeMap<>();
+        roots.forEach((key, own) -> objects.put(key, new BucketBackup(own.manifests(), own.chunks(), "")));
+        return objects;
+    }
+
     private Roots roots() {
         Roots roots = new Roots();
-        entries.forEach((key, value) -> roots.add(new Entry(key, value, 0, 0, "")));
-        vms.forEach((name, vm) -> roots.add(new Entry(Kind.VMS.key(name), Kind.VMS.write(vm), 0, 0, "")));
+        addRoots(key -> roots);
+        return roots;
+    }
+
+    private void addRoots(Function<String, Roots> byKey) {
+        Map<String, String> all = new TreeMap<>(entries);
+        vms.forEach((name, vm) -> all.put(Kind.VMS.key(name), Kind.VMS.write(vm)));
+        all.forEach((key, value) -> byKey.apply(key).add(new Entry(key, value, 0, 0, "")));
         volumes.forEach((name, volume) -> {
+            Roots roots = byKey.apply(Kind.VOLUMES.key(name));
             roots.manifest(volume.content(), name);
             roots.manifest(volume.entry().origin(), name);
         });
-        return roots;
     }
 
     /** Returns the keys of the entries of these kinds. */

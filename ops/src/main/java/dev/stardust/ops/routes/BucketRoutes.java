@@ -10,6 +10,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.security.keys.KeyEntries;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Routes;
@@ -20,7 +21,6 @@ import dev.stardust.ops.resource.Named;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import java.io.IOException;
-import java.time.Instant;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
@@ -83,14 +83,9 @@ final class BucketRoutes {
         store.list(); // Fails before any guest is paused, and before a mistyped URL is recorded.
         buckets.state().register(target);
         synchronized (backupLock) {
-            Instant start = Instant.now();
-            BackupCapture capture = new BackupCapture(member, request.partial());
-            BackupState state = capture.run();
-            String name = BackupStore.nameAt(start) + (capture.isIncomplete() ? BackupStore.PARTIAL : "");
-            BackupStore.Written written =
-                    store.create(name, state.toBackup(), member.chunks()::read, buckets.state(), job::progress);
-            member.keepers().events().add("cluster", "", "backup " + name + " was written to " + target.url());
-            return new Buckets.BackupResult(name, written.bytes(), written.uploadedBytes(), state.warnings());
+            Buckets.BackupResult result = new BackupWriter(member, store, request.partial(), job::progress).run();
+            member.keepers().events().add("cluster", "", "backup " + result.name() + " was written to " + target.url());
+            return result;
         }
     }
 
@@ -116,7 +111,8 @@ final class BucketRoutes {
                     url
                             + " has backups of several clusters: choose one from 'stardust cluster backups ls URL' with --backup");
         }
-        return found.get(found.size() - 1);
+        return Collections.max(
+                found, Comparator.comparing(BackupStore.Listed::name).thenComparing(BackupStore.Listed::encrypted));
     }
 
     private Named remove(String url, String name) throws IOException {
@@ -151,10 +147,19 @@ final class BucketRoutes {
         String url = normalize(request.url());
         member.catalog().now().requireLevel(HostEntry.STORAGE_LEVEL);
         BackupStore.Listed listed = find(url, request.backup());
+        if (!listed.encrypted()
+                && KeyEntries.isEncryptionStarted(member.registry().now())
+                && !request.allowUnencrypted()) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot restore backup " + listed.name()
+                            + " into an encrypted cluster: it is not encrypted, so anyone with write access to the"
+                            + " bucket could have written it. Choose another with --backup, or add --allow-unencrypted");
+        }
         BucketEntry source = new BucketEntry(Role.RESTORING, url, listed.cluster(), listed.name());
-        BucketBackup backup = new BackupStore(member.buckets().repository(source)).read(listed.name());
+        BucketBackup backup = new BackupStore(member.buckets().repository(source)).read(listed);
         BackupRestorer restorer = new BackupRestorer(member, source, BackupState.of(backup));
-        Buckets.RestoreResult result = restorer.preview(listed.encrypted());
+        Buckets.RestoreResult result = restorer.preview();
         if (request.confirmed()) {
             restorer.run();
             member.keepers().events().add("cluster", "", "backup " + listed.name() + " was restored from " + url);

@@ -56,6 +56,16 @@ class StateEntriesTest {
     }
 
     @Test
+    void anImageThatStartedLoadingAfterTheBackupKeepsItsSource() {
+        Map<String, String> load = Map.of(Kind.IMAGE_LOADS.key("manifest"), "source");
+        assertEquals(
+                load,
+                new StateEntries(Map.of(), 7)
+                        .withVmsOf(new StateEntries(load, 9))
+                        .values());
+    }
+
+    @Test
     void aRestoreKeepsLiveMigrationsAndDropsThoseOfTheBackup() {
         StateEntries restored = new StateEntries(Map.of("migrations/db", "old"), 7)
                 .withVmsOf(new StateEntries(Map.of("migrations/web", "open"), 9));

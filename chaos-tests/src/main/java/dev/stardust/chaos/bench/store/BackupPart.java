@@ -55,7 +55,8 @@ record BackupPart(Path folder, List<Path> images, int rounds) {
                     Locale.ROOT,
                     "Backups of %d Debian images to S3Proxy on loopback: medians of %d rounds after one warm-up round."
                             + " restic reads and writes image files, and encrypts. Stardust backs up the unencrypted chunks"
-                            + " of an earlier import, which took %.1f s, and restores with --wait into a node that has just started.",
+                            + " of an earlier import, which took %.1f s, and restores with --wait into a node that has just started."
+                            + " That node loads the AWS SDK at its start, which is not timed. The CLI uses its resident JVM.",
                     images.size(),
                     rounds,
                     imports.wallS()));
@@ -65,9 +66,9 @@ record BackupPart(Path folder, List<Path> images, int rounds) {
 
     /** Starts a node that has the server's credentials. */
     static GuestNode startNode(Path directory, Teardown teardown) throws IOException {
-        GuestNode node = GuestNode.start(Files.createDirectories(directory), teardown);
+        GuestNode node = GuestNode.create(Files.createDirectories(directory), teardown);
         S3Server.authorize(node.member().data());
-        return node;
+        return node.start();
     }
 
     private Map<String, Timing> measure(S3Server server, GuestNode source, int round) throws IOException {
@@ -107,12 +108,17 @@ record BackupPart(Path folder, List<Path> images, int rounds) {
         return times;
     }
 
-    private static Timing stardust(GuestNode node, String arguments) {
+    /** Uses the resident JVM, as users do by default. That JVM exits when its directory is deleted. */
+    private Timing stardust(GuestNode node, String arguments) {
         List<String> command = new ArrayList<>(
                 List.of(Report.home().toAbsolutePath().resolve("stardust").toString()));
         Collections.addAll(command, arguments.split(" "));
         return TimedProgram.run(
                 Map.of(
+                        "STARDUST_RESIDENT",
+                        "on",
+                        "XDG_RUNTIME_DIR",
+                        folder.toString(),
                         "STARDUST_NODE",
                         node.cluster().client(node.member()).address(),
                         "STARDUST_TOKEN_FILE",

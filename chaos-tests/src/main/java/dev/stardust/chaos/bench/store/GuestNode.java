@@ -12,11 +12,19 @@ record GuestNode(LocalCluster cluster, LocalCluster.Member member) {
     static final int TIMEOUT_MS = 300_000;
 
     static GuestNode start(Path folder, Teardown teardown) throws IOException {
+        return create(folder, teardown).start();
+    }
+
+    GuestNode start() throws IOException {
+        cluster.form(TIMEOUT_MS);
+        return this;
+    }
+
+    /** Returns a node that is not started yet. */
+    static GuestNode create(Path folder, Teardown teardown) throws IOException {
         // Stopped VMs keep their memory reservations.
         LocalCluster cluster = teardown.add(new LocalCluster(folder, List.of("--memory-mib", "1000000")));
-        GuestNode node = new GuestNode(cluster, cluster.add(1, LocalCluster.freePortBase(1)));
-        cluster.form(TIMEOUT_MS);
-        return node;
+        return new GuestNode(cluster, cluster.add(1, LocalCluster.freePortBase(1)));
     }
 
     /** Runs a command whose arguments contain no spaces. */
