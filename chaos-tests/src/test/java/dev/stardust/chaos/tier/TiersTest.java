@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.s3.FaultProxy;
 import dev.stardust.chaos.s3.S3Server;
@@ -181,5 +182,40 @@ class TiersTest {
                 assertTrue(read.get().startsWith(sha256));
             }
         }
+    }
+
+    @Test
+    @Tag("soak")
+    void aFullL2DeviceMarksTheHostAsFullAndPostponesDeduplication() throws Exception {
+        Path device = Files.createDirectory(directory.resolve("device"));
+        External.run(60, List.of("mount", "-t", "tmpfs", "-o", "size=32m", "tmpfs", device.toString()));
+        try {
+            Files.writeString(Files.createDirectories(node.data()).resolve("node.yaml"), "l2-dir: " + device);
+            nodes.form(Operator.LIMIT_MS);
+            operator.out("cluster set dedup off");
+            operator.out("cluster set dedup-after 1");
+            importRandom("data", 8 * MIB);
+            startTestGuest("writer", "rate_mibs=0 disk_kibs=4096 disk_ws_mib=6");
+            await("the guest has written", () -> writableBytes("writer") > 3 * MIB);
+            operator.out("stop writer");
+
+            Path ballast = Files.write(
+                    device.resolve("ballast"), new byte[(int) device.toFile().getUsableSpace() - MIB]);
+            await(
+                    "the host is full",
+                    () -> operator.get("/cluster").path("full").size() == 1);
+            operator.out("cluster set dedup on");
+            Thread.sleep(6_000);
+            assertTrue(device.toFile().getUsableSpace() > MIB - MIB / 16, "the reserve stays free");
+
+            Files.delete(ballast);
+            await("the writes are deduplicated", () -> writableBytes("writer") < MIB);
+        } finally {
+            External.run(60, List.of("umount", "--lazy", device.toString()));
+        }
+    }
+
+    private long writableBytes(String vm) {
+        return operator.get("/vms/" + vm + "/storage").required("writableBytes").asLong();
     }
 }

@@ -81,6 +81,11 @@ public final class ChunkMover {
         return segments.home();
     }
 
+    /** Returns the path of {@link #home}, whose file system must have space for new chunks. */
+    public Path homePath() {
+        return home().path(store.folder());
+    }
+
     /** Sets the directory that receives new chunks. Call it before the first write. */
     public void setHome(SegmentDirectory directory) throws IOException {
         if (directory != SegmentDirectory.MAIN && segments.active(SegmentDirectory.MAIN) == null) {

@@ -59,6 +59,9 @@ public final class TierBalancer {
     /** The problems of the current pass. */
     private final Map<TierLevel, String> found = new EnumMap<>(TierLevel.class);
 
+    /** Updated by each pass, so that reads do not consult the cluster state. */
+    private volatile boolean tracksUse;
+
     private volatile boolean stopped;
     private long lastScanS;
 
@@ -98,6 +101,7 @@ public final class TierBalancer {
         this.limits = limits;
         this.clockS = clockS;
         heat.load(heatFile());
+        updateTracking();
     }
 
     private Path heatFile() {
@@ -109,13 +113,13 @@ public final class TierBalancer {
         return limits.hasL3() || remote.get().isPresent();
     }
 
-    private boolean tracksUse() {
-        return hasLowerTier() || mover.home() != SegmentDirectory.MAIN;
+    private void updateTracking() {
+        tracksUse = hasLowerTier() || mover.home() != SegmentDirectory.MAIN;
     }
 
     /** Records a use of a chunk. Does not access the disk. */
     public void onRead(ChunkId id) {
-        if (tracksUse()
+        if (tracksUse
                 && heat.read(ChunkMover.fingerprint(id), clockS.getAsLong())
                 && isInL3(id)
                 && hot.size() < MAX_QUEUED) {
@@ -147,6 +151,7 @@ public final class TierBalancer {
     /** Performs all moves that are due. Failures are reported by {@link #problem}, and retried by a later pass. */
     public void pass(Pins pins) {
         found.clear();
+        updateTracking();
         attempt(TierLevel.L2, this::encrypt);
         boolean scan = !problems.isEmpty()
                 || Math.abs(clockS.getAsLong() - lastScanS) >= Math.min(MAX_SCAN_INTERVAL_S, limits.coldAfterS() / 4);
@@ -197,7 +202,7 @@ public final class TierBalancer {
     }
 
     private void updateHeat() throws IOException {
-        if (tracksUse()) {
+        if (tracksUse) {
             for (int segment : store.segmentNumbers()) {
                 LongStream.of(mover.fingerprints(segment)).forEach(this::lastUseS);
             }
@@ -208,7 +213,7 @@ public final class TierBalancer {
 
     /** Saves when each chunk was last used, for the next start. */
     public void saveHeat() throws IOException {
-        if (tracksUse()) {
+        if (tracksUse) {
             heat.save(heatFile());
         }
     }

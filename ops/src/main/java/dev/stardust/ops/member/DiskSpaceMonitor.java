@@ -1,11 +1,15 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.chunk.volume.Headroom;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.registry.Txn;
 import java.io.File;
 import java.nio.file.Path;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ScheduledExecutorService;
 
@@ -18,20 +22,23 @@ final class DiskSpaceMonitor implements AutoCloseable {
 
     private final Registry registry;
     private final EventLog events;
-    private final File folder;
+    private final List<File> directories;
     private final DiskSpaceCore core;
     private final ScheduledExecutorService thread = Daemons.one("space");
 
-    /** Starts monitoring the filesystem of the data directory. */
-    DiskSpaceMonitor(String host, Registry registry, EventLog events, Path data) {
+    /** Starts monitoring the file systems of these directories. The host is full if one of them is. */
+    DiskSpaceMonitor(String host, Registry registry, EventLog events, List<Path> directories) {
         this.registry = registry;
         this.events = events;
-        folder = data.toFile();
+        this.directories = directories.stream().map(Path::toFile).toList();
         core = new DiskSpaceCore(host);
         Daemons.every(thread, POLL_MS, "reporting free disk space", this::poll);
     }
 
     private void poll() {
+        File folder = Collections.min(
+                directories,
+                Comparator.comparingDouble(each -> (double) each.getUsableSpace() / Headroom.of(each.getTotalSpace())));
         boolean was = core.isFull();
         Optional<Txn> say = core.update(folder.getUsableSpace(), folder.getTotalSpace(), registry.now());
         if (core.isFull() != was) {

@@ -32,6 +32,7 @@ import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
@@ -177,7 +178,11 @@ public final class Member implements AutoCloseable {
                 credentials));
         components.add(LeaseExpirer.start(registry, LEASE_MARGIN_MS));
         components.add(new ChunkReplicator(hostId, registry, catalog, chunks(), (long) settings.copyMibs() << 20));
-        components.add(new DiskSpaceMonitor(hostId, registry, keepers.events(), data));
+        components.add(new DiskSpaceMonitor(
+                hostId,
+                registry,
+                keepers.events(),
+                List.of(data, store().mover().homePath())));
         components.add(keepers).startAfterActors(this);
         imageLoader = components.add(new ImageLoader(this));
         ImageServer.start(settings).ifPresent(components::add);

@@ -134,11 +134,7 @@ final class PinnedChunks implements TierBalancer.Pins {
         if (source instanceof Pinned pin) {
             Roots root = new Roots();
             root.addTold(pin.root());
-            try {
-                root.forEach(chunks, ids::add);
-            } catch (IOException e) {
-                throw new IOException(e.getCause().getMessage(), e); // The outer message is about garbage collection.
-            }
+            root.forEach(chunks, ids::add);
         } else if (source instanceof Disk disk && !disk.movable()) {
             ManifestStore.forEach(disk.root(), chunks, ids::add);
         } else if (source instanceof Disk disk) {

@@ -15,6 +15,7 @@ import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Resizes;
 import dev.stardust.ops.resource.SecureBoot;
 import dev.stardust.ops.resource.Snapshots;
+import dev.stardust.ops.resource.Tiers;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Volumes;
@@ -91,6 +92,8 @@ final class RequestDescriptions {
             Map.entry(Snapshots.REMOVE, "remove snapshot %s"),
             Map.entry(Snapshots.PROTECT, "protect snapshot %s"),
             Map.entry(Snapshots.UNPROTECT, "unprotect snapshot %s"),
+            Map.entry(Tiers.PIN, "pin %s to L2"),
+            Map.entry(Tiers.UNPIN, "unpin %s from L2"),
             Map.entry(Upkeep.REBALANCE, "rebalance the cluster"),
             Map.entry(Upkeep.PRUNE, "free unused chunks"),
             Map.entry(Upkeep.SET, "change setting %s"),

@@ -17,10 +17,13 @@ import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Memories;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.resource.Resizes;
 import dev.stardust.ops.resource.SecureBoot;
 import dev.stardust.ops.resource.Snapshots;
+import dev.stardust.ops.resource.Tiers;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Uploads;
+import dev.stardust.ops.resource.Usage;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Volumes;
 import java.io.IOException;
@@ -53,6 +56,9 @@ class RequestPolicyTest {
                 Nodes.class,
                 SecureBoot.class,
                 Snapshots.class,
+                Resizes.class,
+                Tiers.class,
+                Usage.class,
                 Upkeep.class,
                 Uploads.class,
                 Vms.class,

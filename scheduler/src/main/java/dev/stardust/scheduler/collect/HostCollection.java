@@ -145,7 +145,7 @@ public final class HostCollection implements AutoCloseable {
                 needed.forEach(chunks.tier(), marking::keep);
                 return true;
             } catch (IOException e) {
-                throw new UncheckedIOException(e.getMessage(), e);
+                throw new UncheckedIOException("garbage collection freed nothing: " + e.getMessage(), e);
             }
         }
 

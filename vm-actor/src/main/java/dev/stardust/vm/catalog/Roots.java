@@ -233,9 +233,7 @@ public final class Roots {
             }
         } catch (IOException e) {
             throw new IOException(
-                    "garbage collection freed nothing, because it cannot list the chunks of " + who
-                            + "; if its data is lost, remove it: " + e.getMessage(),
-                    e);
+                    "cannot list the chunks of " + who + "; if its data is lost, remove it: " + e.getMessage(), e);
         }
     }
 }

@@ -45,7 +45,7 @@ final class DedupPass implements ChunkSink {
         this.task = task;
         pace = new Pace(bytesPerSecond);
         maxBytes = bytesPerSecond * MAX_SECONDS;
-        device = chunks.store().folder().toFile();
+        device = chunks.store().mover().homePath().toFile();
         // On a full disk, a pass still needs a little space to release the chunks that a guest has discarded.
         long headroom = Headroom.of(device.getTotalSpace());
         leastFreeBytes = spareBytes() > 0 ? 2 * headroom : headroom / 2;

@@ -92,7 +92,7 @@ public final class Deduplicator implements AutoCloseable {
                 chunks.store()::epoch,
                 chunks.store()::collectedEpoch,
                 this::requestCollection,
-                chunks.store().folder().toFile().getTotalSpace() / GARBAGE_DIVISOR);
+                chunks.store().mover().homePath().toFile().getTotalSpace() / GARBAGE_DIVISOR);
         if (HostSystem.IS_LINUX) {
             Daemons.every(thread, TICK_MS, "deduplicating disks", this::scanIfDue);
         }

@@ -290,11 +290,15 @@ public final class HostDisks {
 
     /** Resumes lazy loading of the disks of a VM that kept running while its node was down. */
     public void resume(ResolvedSpec spec, Path folder) throws IOException {
+        resumeFetching(spec, folder);
+        spec.disks().forEach(disk -> shared.resume(spec.name(), ChunkId.ofHex(disk.manifest())));
+    }
+
+    private void resumeFetching(ResolvedSpec spec, Path folder) throws IOException {
         for (int i = 0; i < spec.disks().size(); i++) {
             DiskLayers layers = layers(folder, i);
             ChunkId began = ChunkId.ofHex(spec.disks().get(i).manifest());
             volumes.resumeOverlays(layers);
-            shared.resume(spec.name(), began);
             // Covers all layers, because the worker may not know of the latest rebase.
             for (int layer = 0; layer <= layers.ground(); layer++) {
                 if (Files.exists(layers.extents(layer))) {
@@ -309,7 +313,7 @@ public final class HostDisks {
 
     /** Registers the disks that a VM has taken over from a spare guest. */
     void takeOver(ResolvedSpec spec, Path folder) throws IOException {
-        resume(spec, folder);
+        resumeFetching(spec, folder);
         for (ResolvedSpec.Disk disk : spec.disks()) {
             ChunkId root = ChunkId.ofHex(disk.manifest());
             shared.use(spec.name(), root, ManifestStore.read(root, chunks));

@@ -24,8 +24,8 @@ record MetadataPart(Path folder, int vms) {
     void addTo(Report report) throws IOException {
         try (Teardown teardown = new Teardown()) {
             GuestNode node = GuestNode.start(folder, teardown);
-            node.cli("cluster set dedup off"); // Keeps the guests' writes out of the store, so that they can be
-            // subtracted.
+            // Keeps the guests' writes out of the store, so that they can be subtracted.
+            node.cli("cluster set dedup off");
             node.cli("image build debian");
             node.cli("run --name first debian true");
             node.cli("prune"); // Waits for the cached boot.
