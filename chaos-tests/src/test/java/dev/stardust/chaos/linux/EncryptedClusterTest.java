@@ -40,6 +40,7 @@ class EncryptedClusterTest {
     private LocalCluster nodes;
     private Member first;
     private Member second;
+    private boolean populated;
 
     @BeforeAll
     void start() throws Exception {
@@ -104,6 +105,7 @@ class EncryptedClusterTest {
     @Test
     @Order(1)
     void existingAndNewDataIsEncryptedWhileVmsRun() throws Exception {
+        populated = true;
         run("a", "-e SECRET=" + markers.text("variable", UUID.randomUUID().toString()));
         plant("a", "/sealed", "/dev/shm/memory");
         cli("snapshot create a").ok();
@@ -144,6 +146,9 @@ class EncryptedClusterTest {
     @Order(2)
     @Tag("soak")
     void hostJoinsAndReceivesMigrations() throws Exception {
+        if (!populated) {
+            existingAndNewDataIsEncryptedWhileVmsRun(); // The soak runs only the tagged tests.
+        }
         second = nodes.add("node-2", "127.0.0.1", ports + 10, PortableNodes::emulating);
         nodes.start(second);
         nodes.awaitState(second, "standby", LIMIT_MS);

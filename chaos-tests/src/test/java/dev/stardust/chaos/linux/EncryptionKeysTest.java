@@ -1,6 +1,7 @@
 package dev.stardust.chaos.linux;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -11,11 +12,13 @@ import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.cluster.registry.StateCipher;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.local.LocalNode;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -160,9 +163,67 @@ class EncryptionKeysTest {
         cli(host, "cluster restore --yes " + folder + "/backup").ok();
         assertVolumeIsIntact(host);
 
-        Member keyless = nodes.add(2, ports);
+        Member keyless = nodes.add("node-2", "127.0.0.1", ports + 10, command -> command.stream()
+                .map(argument -> argument.equals("node-2") ? "node-1" : argument)
+                .toList());
         nodes.start(keyless);
         nodes.awaitState(keyless, "standby", LIMIT_MS);
         cli(keyless, "cluster join 127.0.0.1:" + ports).refused(6, "--master-key-file");
+
+        LocalCluster.killNode(keyless);
+        configure(keyless, master);
+        nodes.start(keyless);
+        nodes.awaitState(keyless, "standby", LIMIT_MS);
+        cli(keyless, "cluster join 127.0.0.1:" + ports).refused(4, "node-1"); // The name is taken.
+        assertFalse(DataLayout.isEncrypted(keyless.data()) || Files.exists(DataLayout.keys(keyless.data())));
+        cli(keyless, "cluster init").ok();
+        assertTrue(cli(keyless, "cluster encrypt --status").ok().out().contains("not encrypted"));
+    }
+
+    @Test
+    void bootFilesLeaveTheDiskAndVmsStartAfterARebootWithADamagedMark() throws Exception {
+        Member host = nodes.add(1, ports);
+        configure(host, "master-key-file: " + newMasterKey("master"));
+        nodes.form(LIMIT_MS);
+        Path kernel = Files.writeString(
+                MultibootGuest.build(folder),
+                markers.text("kernel", UUID.randomUUID().toString()),
+                StandardOpenOption.APPEND);
+        Path module = Files.writeString(
+                folder.resolve("module"),
+                markers.text("module", UUID.randomUUID().toString()));
+        String files = " --kernel " + kernel + " --module " + module;
+        boot(host, "run --name old" + files, "old");
+        assertEquals("kernel in vms/old/kernel\nmodule in vms/old/module-0", markers.findIn(host.data()));
+
+        Files.createDirectory(host.data().resolve("abandoned-raft-1"));
+        cli(host, "cluster export-key " + folder + "/recovery").ok();
+        assertTrue(cli(host, "cluster encrypt").ok().out().contains("abandoned-raft-1 is unused"));
+        boot(host, "run --name new" + files, "new");
+        assertEquals("", markers.findIn(host.data()));
+
+        LocalCluster.killHost(host);
+        LocalNode.removeSharedMemory(host.data());
+        Path mark = DataLayout.encryptionMark(host.data());
+        String intact = Files.readString(mark);
+        Files.writeString(mark, "");
+        restart(host);
+        boot(host, "start old", "old");
+        boot(host, "start new", "new");
+        assertEquals(intact, Files.readString(mark));
+        assertEquals("", markers.findIn(host.data()));
+        assertEquals("", markers.findIn(DataLayout.bootFiles(host.data())));
+    }
+
+    /** Checks that the guest prints its module, and deletes the log, which is never encrypted. */
+    private void boot(Member host, String command, String vm) throws Exception {
+        cli(host, command).ok();
+        LocalCluster.await("the guest exits", LIMIT_MS, () -> nodes.client(host)
+                .get("/vms/" + vm)
+                .path("state")
+                .asText()
+                .equals("ended"));
+        assertTrue(markers.findIn(host.vmFolder(vm)).contains("module in serial.log"));
+        Files.delete(host.serialLog(vm));
     }
 }

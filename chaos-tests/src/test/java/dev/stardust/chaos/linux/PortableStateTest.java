@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
-import dev.stardust.chaos.External;
 import dev.stardust.chaos.report.GuestRunner;
 import dev.stardust.hypervisor.libc.JvmOptions;
 import java.nio.file.Files;
@@ -146,20 +145,7 @@ class PortableStateTest {
     @Test
     @Timeout(240)
     void aMultibootKernelFindsItsModules(PortableNodes pair, @TempDir Path folder) throws Exception {
-        String kernel = folder.resolve("kernel").toString();
-        External.run(
-                60,
-                List.of(
-                        "gcc",
-                        "-nostdlib",
-                        "-static",
-                        "-no-pie",
-                        "-m32",
-                        "-DFLAGS=3",
-                        "-Wl,-Ttext=0x100000,--build-id=none,-z,noseparate-code,-N",
-                        "-o",
-                        kernel,
-                        "../hypervisor-native/src/test/resources/guests/multiboot1.S"));
+        String kernel = MultibootGuest.build(folder).toString();
         Path one = Files.writeString(folder.resolve("module one"), "the first module");
         Path two = Files.writeString(folder.resolve("two"), "the second module");
         String bundle = folder.resolve("multi.smolmachine").toString();

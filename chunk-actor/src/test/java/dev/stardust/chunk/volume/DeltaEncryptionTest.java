@@ -1,5 +1,6 @@
 package dev.stardust.chunk.volume;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -13,7 +14,9 @@ import dev.stardust.chunk.crypto.Keyring;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.chunk.store.ChunkReader;
+import dev.stardust.chunk.store.DiskFullException;
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.chunk.testing.Child;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -24,8 +27,11 @@ import java.util.Arrays;
 import java.util.Random;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class DeltaEncryptionTest {
     /** Several conversion steps, and a partial last block. */
@@ -182,5 +188,74 @@ class DeltaEncryptionTest {
                     .write(0, buffer.address(), 9_000);
         }
         assertEquals("8d4df8754a1d40940a2bf847fe5155d338d21ebcb925d068b4706debc6215761", Sha256.of(file()));
+    }
+
+    @Test
+    void conversionThatCannotFitDoesNotStart() throws IOException {
+        open(file()).close();
+        Keyring.add(directory, KEY);
+        try (NativeFile huge = new NativeFile(file(), 0) {
+                    @Override
+                    public long dataBytes() {
+                        return 1L << 60;
+                    }
+                };
+                DeltaEncryption conversion = new DeltaEncryption(file(), huge)) {
+            assertThrows(DiskFullException.class, conversion::copySome);
+        }
+        assertArrayEquals(new String[] {"delta"}, directory.toFile().list());
+    }
+
+    /** The conversion takes four steps, so the kills hit the copy, the switch and the encrypted file. */
+    @Tag("soak")
+    @ParameterizedTest
+    @ValueSource(ints = {1, 3, 5})
+    void killDuringTheConversionLosesNoFlushedWrite(int steps) throws Exception {
+        try (DeltaVolume disk = open(file())) {
+            write(disk, 0, SIZE);
+        }
+        int flushed = Child.runUntilKilled(Converter.class, steps, file().toString());
+        assertTrue(flushed >= steps);
+        Keyring.add(directory, KEY);
+        assertTrue(DeltaEncryption.encryptUnused(file(), () -> false));
+        for (int step = 1; step <= flushed; step++) {
+            for (int offset : Converter.offsets(step)) {
+                model[offset] = (byte) step;
+            }
+        }
+        try (DeltaVolume disk = open(file())) {
+            for (int unacknowledged : Converter.offsets(flushed + 1)) {
+                write(disk, unacknowledged, 1);
+            }
+        }
+        assertContent(file());
+        assertFalse(exposesContent());
+        assertArrayEquals(new String[] {"delta"}, directory.toFile().list());
+    }
+
+    /** Alternates conversion steps with flushed writes until it is killed, and prints the number of each step. */
+    static final class Converter {
+        private static final NativeBuffer VALUE = new NativeBuffer(1);
+
+        /** Returns an offset in the part that is copied first, and another in the part that is copied last. */
+        static int[] offsets(int step) {
+            return new int[] {100 + step, SIZE - step};
+        }
+
+        public static void main(String[] args) throws IOException {
+            Path file = Path.of(args[0]);
+            try (DeltaVolume disk = open(file)) {
+                Keyring.add(file.getParent(), KEY);
+                for (int step = 1; !System.out.checkError(); step++) {
+                    disk.encryptSome(file);
+                    VALUE.buffer().put(0, (byte) step);
+                    for (int offset : offsets(step)) {
+                        disk.write(offset, VALUE.address(), 1);
+                    }
+                    disk.flush();
+                    System.out.println(step);
+                }
+            }
+        }
     }
 }

@@ -126,6 +126,9 @@ final class EncryptionCommands {
             all.hosts().stream()
                     .filter(host -> host.problem() != null)
                     .forEach(host -> out.println(host.name() + ": " + Printable.of(host.problem())));
+            for (HostProgress host : all.hosts()) {
+                host.warnings().forEach(warning -> out.println(host.name() + ": warning: " + Printable.of(warning)));
+            }
             out.println(
                     switch (all.state()) {
                         case Encryption.ENCRYPTED ->

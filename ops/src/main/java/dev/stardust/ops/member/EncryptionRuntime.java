@@ -12,6 +12,7 @@ import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -50,6 +51,7 @@ public final class EncryptionRuntime {
         if (keys.isHostEncrypted()) {
             Keyring.add(data, new DataKey(keys.dataKey()));
             new PlainFiles(data).remove(member.identity().raftFolder(data));
+            new PlainFiles(data).warnings().forEach(LOG::warn);
             if (!DataKey.hasNativeCiphers()) {
                 LOG.warn("libgcrypt.so.20 is missing, so encrypted disks are slow: install libgcrypt");
             }
@@ -62,8 +64,9 @@ public final class EncryptionRuntime {
     static void unlock(ChunkStore store, Path data) throws IOException {
         if (store.isEncrypted()) {
             store.encryptWith(Keyring.of(data)
-                    .orElseThrow(() -> new IOException("the chunks are encrypted, but "
-                            + DataLayout.encryptionMark(data) + " is missing: copy it from another host")));
+                    .orElseThrow(
+                            () -> new IOException("the chunks are encrypted, but " + DataLayout.encryptionMark(data)
+                                    + " is missing: create it as an empty file, and start the node again")));
         }
     }
 
@@ -87,7 +90,7 @@ public final class EncryptionRuntime {
             String obstacle = master == null
                     ? MasterKeySource.MISSING
                     : new PlainFiles(data).obstacle(workers.machines()).orElse(null);
-            return new Encryption.HostProgress(name, Encryption.OFF, master, null, null, null, obstacle);
+            return new Encryption.HostProgress(name, Encryption.OFF, master, null, null, null, obstacle, List.of());
         }
         boolean hasKey = member.store().key().isPresent();
         long layers = conversion.plainBytes();
@@ -106,6 +109,7 @@ public final class EncryptionRuntime {
                         : conversion
                                 .problem()
                                 .or(member.buckets()::encryptionProblem)
-                                .orElse(null));
+                                .orElse(null),
+                new PlainFiles(data).warnings());
     }
 }

@@ -12,6 +12,7 @@ import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.cluster.security.Credentials;
 import dev.stardust.cluster.security.keys.HostKeys;
+import dev.stardust.cluster.security.keys.KeyEntries;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.MasterKeySource;
 import dev.stardust.ops.member.Member;
@@ -83,7 +84,7 @@ final class ClusterSession implements AutoCloseable {
         return hostKeys.computeIfAbsent(cluster, new MasterKeySource(settings)::unlock);
     }
 
-    /** Undoes a failed attempt to join an encrypted cluster. A host with chunks has been a member, and stays marked. */
+    /** Undoes an unfinished join of an encrypted cluster. A host with chunks has been a member, and stays marked. */
     void forgetKeys() throws IOException {
         hostKeys.clear();
         if (Files.notExists(DataLayout.segments(settings.data()))) {
@@ -301,6 +302,9 @@ final class ClusterSession implements AutoCloseable {
         try {
             between.run();
             entering.into(open(next, how, false));
+            if (hostKeys(next.cluster()).isHostEncrypted()) {
+                hostKeys(next.cluster()).markEncrypted();
+            }
             next.save(settings.data());
         } catch (IOException | RuntimeException | InterruptedException e) {
             stopComponents();
@@ -334,6 +338,7 @@ final class ClusterSession implements AutoCloseable {
         } finally {
             registry = member == null ? null : open; // A member that fails to start has closed the store.
         }
+        KeyEntries.id(open.now()).ifPresent(hostKeys()::repairMark);
         var unused = member.left().thenRun(() -> left.complete(null));
         memberStarted.complete(null);
         LOG.info("node {} is a member of cluster {}", identity.hostId(), identity.cluster());

@@ -113,23 +113,35 @@ final class EncryptionSwitch {
         }
         Set<String> hosts = picture.hosts().keySet();
         start(hosts);
-        for (String host : hosts) {
-            if (!isOn(ask(host, Encryption.HOST, this::hostStatus))) {
-                // With two voters, a restart loses the quorum.
-                installer.suspendFencing(AuthorityInstaller.FENCING_PAUSE);
-                others().values().forEach(peer -> keys.client(peer).ask(Clusters.ADOPT, new Clusters.Keys(null, null)));
-                HostProgress switched =
-                        others().containsKey(host) ? ask(host, Encryption.SWITCH_HOST, null) : switchHost();
-                if (!isOn(switched)) {
-                    throw failure("the encryption has stopped", List.of(switched));
+        try (FencingPause pause = fencingPause()) {
+            for (String host : hosts) {
+                if (!isOn(ask(host, Encryption.HOST, this::hostStatus))) {
+                    // With two voters, a restart loses the quorum.
+                    pause.renew();
+                    HostProgress switched =
+                            others().containsKey(host) ? ask(host, Encryption.SWITCH_HOST, null) : switchHost();
+                    if (!isOn(switched)) {
+                        throw failure("the encryption has stopped", List.of(switched));
+                    }
+                    await(listener, all -> all.hosts().stream()
+                            .noneMatch(each -> each.state().equals(Encryption.UNKNOWN)));
                 }
-                await(listener, all -> all.hosts().stream()
-                        .noneMatch(each -> each.state().equals(Encryption.UNKNOWN)));
             }
+            change(state -> KeyEntries.encryption(true));
         }
-        change(state -> KeyEntries.encryption(true));
-        installer.suspendFencing(Duration.ZERO);
-        others().values().forEach(peer -> keys.client(peer).ask(Clusters.SETTLE, null));
+    }
+
+    private FencingPause fencingPause() {
+        FencingPause pause = new FencingPause();
+        pause.addHost(
+                () -> installer.suspendFencing(AuthorityInstaller.FENCING_PAUSE),
+                () -> installer.suspendFencing(Duration.ZERO));
+        for (String peer : others().values()) {
+            pause.addHost(
+                    () -> keys.client(peer).ask(Clusters.ADOPT, new Clusters.Keys(null, null)),
+                    () -> keys.client(peer).ask(Clusters.SETTLE, null));
+        }
+        return pause;
     }
 
     /** Makes the leader encrypt the Raft log. A peer without the key could no longer follow it. */
@@ -267,7 +279,8 @@ final class EncryptionSwitch {
             } else if (picture.hosts().get(host).level() < HostEntry.STORAGE_LEVEL) {
                 problem = "the node runs an older Stardust version: upgrade it";
             }
-            return new HostProgress(picture.hostName(host), Encryption.UNKNOWN, null, null, null, null, problem);
+            return new HostProgress(
+                    picture.hostName(host), Encryption.UNKNOWN, null, null, null, null, problem, List.of());
         }
     }
 
@@ -314,8 +327,7 @@ final class EncryptionSwitch {
                             + (HostSystem.IS_LINUX ? MasterKeySource.MISSING : HostSystem.needsLinux("encryption")));
         }
         KeyEnvelope envelope = new KeyEnvelope();
-        own.install(envelope.openKey(sponsor.ask(Encryption.EXPORT, new Clusters.Offer(envelope.offer()))
+        own.useForJoin(envelope.openKey(sponsor.ask(Encryption.EXPORT, new Clusters.Offer(envelope.offer()))
                 .sealed()));
-        own.markEncrypted();
     }
 }

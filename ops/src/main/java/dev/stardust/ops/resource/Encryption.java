@@ -86,6 +86,7 @@ public final class Encryption {
      *
      * @param masterKey the id of the host's master key; missing if there is none
      * @param problem why the encryption cannot start or continue; or missing
+     * @param warnings files that the encryption skips, and what to do with them
      */
     public record HostProgress(
             String name,
@@ -94,5 +95,6 @@ public final class Encryption {
             Long layerBytes,
             Long chunkBytes,
             Long bucketBytes,
-            String problem) {}
+            String problem,
+            List<String> warnings) {}
 }

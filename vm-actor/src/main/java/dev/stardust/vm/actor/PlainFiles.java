@@ -121,6 +121,17 @@ public final class PlainFiles {
         }
     }
 
+    /** Returns a warning for each file that may be plain, but may also be the only copy of a key or a cluster state. */
+    public List<String> warnings() throws IOException {
+        List<Path> kept = list(data, "abandoned-raft*");
+        kept.addAll(list(DataLayout.keys(data), "*.replaced-*"));
+        return kept.stream()
+                .sorted()
+                .map(path ->
+                        path + " is unused and may contain unprotected secrets: delete it, or move it off the host")
+                .toList();
+    }
+
     /** Returns the VM records that are not encrypted. */
     List<Path> records() throws IOException {
         List<Path> plain = new ArrayList<>();
@@ -136,7 +147,7 @@ public final class PlainFiles {
         List<Path> leftovers = list(data, "{raft,raft-[0-9]*}");
         leftovers.remove(raft);
         leftovers.add(DataLayout.migrationCache(data));
-        leftovers.addAll(inEach(DataLayout.vms(data), "{base,left}"));
+        leftovers.addAll(inEach(DataLayout.vms(data), "{base,left,kernel,initrd,module-[0-9]*}"));
         leftovers.addAll(inEach(DataLayout.records(data), "{known-*,*.new}"));
         leftovers.addAll(inEach(DataLayout.workers(data), "known-*"));
         if (WorkerMove.interrupted(data).isEmpty()) {

@@ -28,9 +28,14 @@ public final class DataLayout {
         return data.resolve("token");
     }
 
+    /** The cluster key, and files that it has replaced. */
+    public static Path keys(Path data) {
+        return data.resolve("keys");
+    }
+
     /** The cluster key. Its name includes the cluster's UUID, so that no other cluster uses or replaces it. */
     public static Path clusterKey(Path data, String cluster) {
-        return data.resolve("keys").resolve(cluster + ".key");
+        return keys(data).resolve(cluster + ".key");
     }
 
     /** Exists once the host is encrypted. It is created only while the node's components are stopped. */

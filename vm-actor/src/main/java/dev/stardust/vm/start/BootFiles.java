@@ -11,16 +11,20 @@ import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.boot.IsoBootConfig;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.disk.IsoVolume;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.StoredBootFile;
+import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** Prepares the kernel, initrd or BIOS that a VM boots, as files that its worker process can read. */
 final class BootFiles {
@@ -33,19 +37,29 @@ final class BootFiles {
     /** A larger kernel file contains symbols, which are not loaded. */
     private static final long MAX_KERNEL_BYTES = 54 << 20;
 
+    /** How many shared kernels and initrds an encrypted host keeps in memory after their VMs have booted. */
+    private static final int CACHED_FILES = 4;
+
+    private final Path root;
+    private final boolean inMemory;
+
+    /** The files below the root that each starting VM needs. Empty unless the root is in memory. */
+    private final Map<String, List<Path>> inUse = new ConcurrentHashMap<>();
+
     private final LinuxFiles linuxFiles;
     private final ChunkTier chunks;
 
-    /** @param linuxFolder directory for the kernels and initrds that VMs share */
-    BootFiles(Path linuxFolder, ChunkTier chunks) {
-        linuxFiles = new LinuxFiles(linuxFolder, chunks);
+    BootFiles(Path data, ChunkTier chunks) {
+        root = DataLayout.bootFiles(data);
+        inMemory = DataLayout.isEncrypted(data);
+        linuxFiles = new LinuxFiles(root, chunks);
         this.chunks = chunks;
     }
 
     /**
-     * Prepares the boot files of a VM.
+     * Prepares the boot files of a VM. Call {@link #release} afterwards, even if this fails.
      *
-     * @param folder the VM's directory, which receives the files that are not shared
+     * @param folder the VM's directory, which receives the files that are not shared, unless the host is encrypted
      * @param address the address of the guest's first interface, in the guest agent's format
      */
     Boot prepare(ResolvedSpec spec, Path folder, String address) throws IOException {
@@ -56,24 +70,55 @@ final class BootFiles {
         if (boot.protocol() == BootSpec.Protocol.BIOS) {
             return boot.withFiles(copied("BIOS", SEABIOS, folder), null);
         }
+        Path copies = folder;
+        if (inMemory) {
+            copies = Files.createDirectories(copiesInMemory(spec.name()));
+            inUse.put(spec.name(), List.of(copies));
+        }
         if (boot.kernel() == null && spec.extras().cd() != null) {
-            return fromCd(spec, folder);
+            return fromCd(spec, copies);
         }
         String kernel = boot.kernel() == null
                 ? TestGuestFile.extract(folder).toString()
-                : copied("kernel", boot.kernel(), folder);
+                : copied("kernel", boot.kernel(), copies);
         List<Boot.Loaded> modules = new ArrayList<>();
         for (Boot.Loaded module : boot.modules()) {
-            modules.add(new Boot.Loaded(copied("module-" + modules.size(), module.path(), folder), module.args()));
+            String name = "module-" + modules.size();
+            modules.add(new Boot.Loaded(copied(name, module.path(), copies), module.args()));
+            if (inMemory) {
+                // QEMU opens modules by name in the VM's directory.
+                Files.deleteIfExists(folder.resolve(name));
+                Files.createSymbolicLink(
+                        folder.resolve(name), copies.resolve(name).toAbsolutePath());
+            }
         }
         return boot.withModules(modules)
-                .withFiles(kernel, boot.initrd() == null ? null : copied("initrd", boot.initrd(), folder));
+                .withFiles(kernel, boot.initrd() == null ? null : copied("initrd", boot.initrd(), copies));
+    }
+
+    private Path copiesInMemory(String vm) {
+        return root.resolve("vm-" + vm);
+    }
+
+    boolean needsRelease(String vm) {
+        return inUse.containsKey(vm);
+    }
+
+    /** Frees the memory of a VM's boot files. A machine reads these files only while it is being created. */
+    void release(String vm) throws IOException {
+        inUse.remove(vm);
+        FileTree.delete(copiesInMemory(vm));
     }
 
     /** Boots the kernel of the VM's image. All VMs of the image share these files. */
     private synchronized Boot linux(ResolvedSpec spec, String address) throws IOException {
         Path kernel = linuxFiles.kernel(spec.linux(), spec.hasSecureBoot());
         Path initrd = linuxFiles.initrd(spec.linux(), spec.extras().persistentMemory() != null, spec.hasSecureBoot());
+        if (inMemory) {
+            inUse.put(spec.name(), List.of(kernel, initrd));
+            linuxFiles.evict(
+                    CACHED_FILES, inUse.values().stream().flatMap(List::stream).toList());
+        }
         requireMemory(spec, Files.size(kernel), Files.size(initrd));
         return Boot.of(kernel.toString(), KernelCommandLine.of(spec, address))
                 .withFiles(kernel.toString(), initrd.toString());

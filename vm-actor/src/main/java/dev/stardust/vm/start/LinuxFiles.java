@@ -10,11 +10,14 @@ import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
@@ -34,6 +37,9 @@ final class LinuxFiles {
 
     /** The attributes of the files that this process has built. Only these are known to match the chunk store. */
     private final Map<Path, Map<String, Object>> built = new HashMap<>();
+
+    /** The files that this process has returned, most recent first. */
+    private final List<Path> recent = new ArrayList<>();
 
     LinuxFiles(Path folder, ChunkTier chunks) {
         this.folder = folder;
@@ -93,7 +99,22 @@ final class LinuxFiles {
                 Files.deleteIfExists(unfinished);
             }
         }
+        recent.remove(file);
+        recent.add(0, file);
         return file;
+    }
+
+    /** Deletes all files but the {@code keep} most recently used and those that are {@code needed}. */
+    void evict(int keep, List<Path> needed) throws IOException {
+        recent.subList(Math.min(keep, recent.size()), recent.size()).clear();
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(folder, "{kernel,initrd,new}-*")) {
+            for (Path file : files) {
+                if (!recent.contains(file) && !needed.contains(file)) {
+                    FileTree.delete(file);
+                    built.remove(file);
+                }
+            }
+        }
     }
 
     private static Map<String, Object> attributes(Path file) throws IOException {

@@ -68,7 +68,7 @@ public final class MachineRequests {
             HypervisorChoice hypervisors,
             Workers workers) {
         this.directories = new VmDirectories(DataLayout.vms(data));
-        this.bootFiles = new BootFiles(DataLayout.bootFiles(data), chunks);
+        this.bootFiles = new BootFiles(data, chunks);
         this.memories = memories;
         this.persistentMemories = DataLayout.memories(data);
         this.disks = disks;
@@ -225,6 +225,10 @@ public final class MachineRequests {
         return create.arrives() || isAlone(create.devices(), spec);
     }
 
+    BootFiles bootFiles() {
+        return bootFiles;
+    }
+
     /** Stops serving the VM's host directories. */
     void stopHostDirectories(String vm) throws IOException {
         folders.stop(directories.of(vm));
@@ -233,6 +237,7 @@ public final class MachineRequests {
     /** Releases what {@link #prepare} keeps for a VM that is being deleted. */
     public void forget(String vm) throws IOException {
         stopHostDirectories(vm);
+        bootFiles.release(vm);
         logBegins.remove(vm);
         FileTree.delete(persistentMemories.resolve(vm));
     }

@@ -16,6 +16,8 @@ import java.io.IOException;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Creates a VM's machine in a worker process and brings it to its initial state, according to its {@link StartSource}.
@@ -23,6 +25,8 @@ import java.util.concurrent.CompletionStage;
  * <p>Internal: not part of the supported API.
  */
 public final class MachineStarter implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(MachineStarter.class);
+
     /** More than one, because a start also waits for files, chunks and other processes. */
     private static final int STARTS_PER_PROCESSOR = 2;
 
@@ -83,9 +87,25 @@ public final class MachineStarter implements AutoCloseable {
     }
 
     private CompletionStage<RemoteMachine> boot(PlacedVm vm, StartSource source) {
-        return starts.run(() -> createAndRun(vm, source)
-                .exceptionallyCompose(failure -> blocking.run(() -> requests.stopHostDirectories(vm.name()))
-                        .thenCompose(done -> CompletableFuture.failedFuture(failure))));
+        return starts.run(() -> {
+            CompletionStage<RemoteMachine> booted = createAndRun(vm, source);
+            return booted.exceptionally(failure -> null)
+                    .thenCompose(finished -> releaseBootFiles(vm.name()))
+                    .thenCompose(released -> booted)
+                    .exceptionallyCompose(failure -> blocking.run(() -> requests.stopHostDirectories(vm.name()))
+                            .thenCompose(done -> CompletableFuture.failedFuture(failure)));
+        });
+    }
+
+    /** Never fails, because the VM may already be running. */
+    private CompletionStage<Void> releaseBootFiles(String vm) {
+        if (!requests.bootFiles().needsRelease(vm)) {
+            return CompletableFuture.completedStage(null);
+        }
+        return blocking.run(() -> requests.bootFiles().release(vm)).exceptionally(failure -> {
+            LOG.warn("cannot delete the boot files of VM {}: {}", vm, Causes.text(failure));
+            return null;
+        });
     }
 
     private CompletionStage<RemoteMachine> createAndRun(PlacedVm vm, StartSource source) {

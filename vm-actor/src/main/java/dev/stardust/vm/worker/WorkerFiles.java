@@ -78,6 +78,7 @@ final class WorkerFiles {
         }
         if (vm.boot() != null) {
             files.read(Path.of(vm.boot().kernel()));
+            vm.boot().modules().forEach(module -> files.read(Path.of(module.path())));
             if (vm.boot().initrd() != null) {
                 files.read(Path.of(vm.boot().initrd()));
             }

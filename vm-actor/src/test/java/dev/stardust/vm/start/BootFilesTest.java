@@ -2,15 +2,26 @@ package dev.stardust.vm.start;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.stardust.chunk.file.Tool;
+import dev.stardust.chunk.manifest.ManifestFiles;
+import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.hypervisor.boot.BootSpec;
+import dev.stardust.vm.actor.PlainFiles;
+import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.StoredFile;
+import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.Extras;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -28,5 +39,90 @@ class BootFilesTest {
         Path copy = folder.resolve("BIOS");
         assertEquals(bios.withFiles(copy.toString(), null), started);
         assertEquals(-1, Files.mismatch(Path.of("/usr/share/seabios/bios-256k.bin"), copy));
+    }
+
+    private static ResolvedSpec spec(String name, Boot boot, Extras extras) {
+        return new ResolvedSpec(name, 64, Cpus.ONE, boot, List.of(), List.of(), extras, null, null, null, false, null);
+    }
+
+    private Path file(String name) throws IOException {
+        return Files.writeString(folder.resolve(name), name);
+    }
+
+    private static List<Path> filesIn(Path directory) throws IOException {
+        try (Stream<Path> all = Files.walk(directory)) {
+            return all.filter(file -> Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS))
+                    .toList();
+        }
+    }
+
+    @Test
+    void encryptedHostKeepsCopiesOnlyInMemoryAndOnlyDuringTheStart() throws IOException {
+        Boot boot = new Boot(file("k").toString(), file("i").toString(), null, BootSpec.Protocol.AUTO, null)
+                .withModules(List.of(new Boot.Loaded(file("m").toString(), "")));
+        Path vm = Files.createDirectories(DataLayout.vms(folder).resolve("a"));
+        new BootFiles(folder, null).prepare(spec("a", boot, Extras.NONE), vm, null);
+        assertEquals(3, filesIn(vm).size());
+
+        Files.createFile(DataLayout.encryptionMark(folder));
+        new PlainFiles(folder).remove(DataLayout.raft(folder, 0));
+        BootFiles files = new BootFiles(folder, null);
+        Boot started = files.prepare(spec("a", boot, Extras.NONE), vm, null);
+        assertEquals(List.of(), filesIn(vm));
+        assertEquals("i", Files.readString(Path.of(started.initrd())));
+        assertEquals("m", Files.readString(vm.resolve("module-0")));
+        files.release("a");
+        assertEquals(List.of(), filesIn(DataLayout.ram(folder)));
+    }
+
+    @Test
+    void encryptedHostExtractsAnIsoIntoMemory() throws Exception {
+        Path tree = folder.resolve("tree");
+        Files.writeString(
+                Files.createDirectories(tree.resolve("boot/grub")).resolve("grub.cfg"),
+                "menuentry a {\nlinux /k\ninitrd /k\n}\n");
+        Files.writeString(tree.resolve("k"), "kernel");
+        Path iso = folder.resolve("iso");
+        Tool.run(
+                "xorriso",
+                "to create an ISO",
+                List.of("xorriso", "-as", "mkisofs", "-R", "-o", iso.toString(), tree.toString()));
+        Files.createFile(DataLayout.encryptionMark(folder));
+        Path vm = Files.createDirectory(folder.resolve("vm"));
+        try (ChunkStore chunks = ChunkStore.open(DataLayout.segments(folder))) {
+            String cd = ManifestFiles.store(chunks, iso).hex();
+            new BootFiles(folder, chunks).prepare(spec("a", Boot.TEST_GUEST, Extras.NONE.withCd(cd)), vm, null);
+        }
+        assertEquals(List.of(), filesIn(vm));
+        assertEquals(2, filesIn(DataLayout.ram(folder)).size());
+    }
+
+    @Test
+    void encryptedHostEvictsOldKernelsUnlessAVmIsStarting() throws IOException {
+        Files.createFile(DataLayout.encryptionMark(folder));
+        List<Path> kernels = new ArrayList<>();
+        try (ChunkStore chunks = ChunkStore.open(DataLayout.segments(folder))) {
+            BootFiles files = new BootFiles(folder, chunks);
+            for (String vm : List.of("starting", "old", "recent", "last")) {
+                StoredFile stored =
+                        new StoredFile(ManifestFiles.store(chunks, file(vm)).hex(), 1, "");
+                ImageLinux linux = new ImageLinux(stored, stored, null, "/dev/vda", "ext4", "agent", "");
+                kernels.add(Path.of(files.prepare(
+                                spec(vm, Boot.TEST_GUEST, Extras.NONE)
+                                        .withSystem(
+                                                List.of(new ResolvedSpec.Disk("cc", false, DiskLimit.NONE)),
+                                                linux,
+                                                null),
+                                folder,
+                                null)
+                        .kernel()));
+                if (!vm.equals("starting")) {
+                    files.release(vm);
+                }
+            }
+        }
+        assertEquals(
+                List.of(true, false, true, true),
+                kernels.stream().map(Files::exists).toList());
     }
 }

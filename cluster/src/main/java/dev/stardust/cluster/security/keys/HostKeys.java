@@ -8,6 +8,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.zip.CRC32C;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The keys that a host needs before it can open the cluster state. The master key wraps the cluster key, from which
@@ -16,6 +19,7 @@ import java.util.Optional;
  * <p>Internal: not part of the supported API.
  */
 public final class HostKeys implements StateCipher {
+    private static final Logger LOG = LoggerFactory.getLogger(HostKeys.class);
     private static final int MIN_MASTER_CHARS = 32;
     private static final String MARK_MAGIC = "stardust-encrypted-1 ";
 
@@ -33,7 +37,7 @@ public final class HostKeys implements StateCipher {
         encrypted = Files.exists(mark);
     }
 
-    /** Wraps the cluster key with the first line of a master key file. Further lines are earlier master keys. */
+    /** Uses the first line of a master key file as the master key. Further lines are earlier master keys. */
     public synchronized void useMasterKeys(String text) throws IOException {
         List<String> lines =
                 text.lines().map(String::strip).filter(line -> !line.isEmpty()).toList();
@@ -45,6 +49,9 @@ public final class HostKeys implements StateCipher {
             install(inUse);
         }
         file.useMasters(lines.stream().map(ClusterKey::ofMaster).toList());
+        if (encrypted) {
+            file.protect();
+        }
     }
 
     /** Returns the id of the master key, which is not secret; empty if the host has none. */
@@ -54,18 +61,43 @@ public final class HostKeys implements StateCipher {
 
     /** Returns why the cluster key is unreadable, unless the host can start without it. */
     public Optional<String> whyLocked() throws IOException {
-        return neededId().filter(id -> file.read(id).isEmpty()).map(id -> file.problem());
+        boolean locked = neededId().map(id -> file.read(id).isEmpty()).orElseGet(() -> encrypted && id().isEmpty());
+        return locked ? Optional.of(file.problem()) : Optional.empty();
     }
 
     private Optional<String> neededId() throws IOException {
-        if (!encrypted) {
-            return file.lockedId();
+        return markedId().or(file::lockedId);
+    }
+
+    /** Returns empty if the mark is missing or damaged. A damaged mark still means that the host is encrypted. */
+    private Optional<String> markedId() throws IOException {
+        String line = Files.exists(mark) ? Files.readString(mark, StandardCharsets.ISO_8859_1) : "";
+        String text = line.substring(0, Math.max(0, line.lastIndexOf(' ')));
+        if (!line.equals(withChecksum(text))) {
+            return Optional.empty();
         }
-        String text = Files.readString(mark, StandardCharsets.ISO_8859_1).strip();
-        if (!text.matches(MARK_MAGIC + "[0-9a-f]{32}")) {
-            throw new IOException(mark + " is damaged or from a newer version: copy it from another host");
+        if (!text.startsWith(MARK_MAGIC)) {
+            throw new IOException(mark + " is from a newer Stardust version: upgrade this node");
         }
         return Optional.of(text.substring(MARK_MAGIC.length()));
+    }
+
+    static String withChecksum(String text) {
+        CRC32C checksum = new CRC32C();
+        checksum.update(text.getBytes(StandardCharsets.ISO_8859_1));
+        return String.format("%s %08x\n", text, checksum.getValue());
+    }
+
+    /** Rewrites a damaged mark, if this host has the key whose id is in the cluster state. */
+    public void repairMark(String clusterKeyId) {
+        try {
+            if (encrypted && markedId().isEmpty() && key().id().equals(clusterKeyId)) {
+                markEncrypted();
+                LOG.warn("{} was damaged, and has been repaired", mark);
+            }
+        } catch (IOException e) {
+            LOG.warn("cannot repair {}, will retry at the next start: {}", mark, e.toString());
+        }
     }
 
     /** Returns the id of a recovery key. */
@@ -81,13 +113,23 @@ public final class HostKeys implements StateCipher {
 
     /** Stores the cluster key under the current master key. Refuses a key that this host's data does not use. */
     public synchronized void install(byte[] recoveryKey) throws IOException {
+        install(parseNeeded(recoveryKey));
+    }
+
+    /** Encrypts with this key, but stores nothing until {@link #markEncrypted}, because the join may be refused. */
+    public synchronized void useForJoin(byte[] recoveryKey) throws IOException {
+        inUse = parseNeeded(recoveryKey);
+        encrypted = true;
+    }
+
+    private ClusterKey parseNeeded(byte[] recoveryKey) throws IOException {
         ClusterKey key = parse(recoveryKey);
         String needed = neededId().orElse(key.id());
         if (!needed.equals(key.id())) {
             throw new IOException(
                     "the recovery key " + key.id() + " belongs to another cluster: this host needs the key " + needed);
         }
-        install(key);
+        return key;
     }
 
     private void install(ClusterKey key) throws IOException {
@@ -103,7 +145,9 @@ public final class HostKeys implements StateCipher {
 
     /** Records durably that this host stores only encrypted data from now on. */
     public void markEncrypted() throws IOException {
-        DurableFiles.replace(mark, (MARK_MAGIC + key().id() + "\n").getBytes(StandardCharsets.US_ASCII));
+        install(key());
+        file.protect();
+        DurableFiles.replace(mark, withChecksum(MARK_MAGIC + key().id()).getBytes(StandardCharsets.US_ASCII));
         encrypted = true;
     }
 

@@ -106,6 +106,9 @@ final class KeyDistributor implements AutoCloseable {
             }
         }
         file.restrict();
+        if (KeyEntries.isExported(state)) {
+            file.protect();
+        }
     }
 
     private Optional<ClusterKey> response(RegistryState state) {

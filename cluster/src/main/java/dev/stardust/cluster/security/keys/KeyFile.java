@@ -6,6 +6,7 @@ import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -92,30 +93,71 @@ final class KeyFile {
         return masters.stream().findFirst().map(ClusterKey::id);
     }
 
-    /** Changes the master keys, and wraps the file with the first if an old or a new one can read it. */
+    /** Changes the master keys, and wraps the file with the first. A plain file stays plain until {@link #protect}. */
     synchronized void useMasters(List<ClusterKey> next) throws IOException {
+        eraseTemporaryFiles();
         Optional<ClusterKey> before = read();
         List<ClusterKey> previous = masters;
         masters = next;
         Optional<ClusterKey> key = before.or(this::read);
-        if (key.isEmpty() || isWrappedBy(next.get(0))) {
+        if (key.isEmpty() || isWrappedBy(next.get(0)) || plainKey().isPresent()) {
             return;
         }
-        try (FileChannel old =
-                Files.isWritable(path) && isOnlyName() ? FileChannel.open(path, StandardOpenOption.WRITE) : null) {
-            store(key.get(), false);
-            // The freed block would otherwise keep the key in plain text, or under a retired master key.
-            if (old != null) {
-                old.write(ByteBuffer.allocate(MAX_BYTES));
-                old.force(false);
-            }
+        try {
+            rewrite(key.get());
         } finally {
             masters = isWrappedBy(next.get(0)) ? next : previous;
         }
     }
 
+    /** Wraps a plain file, if there is a master key. Call it once the key has been saved as a recovery key. */
+    synchronized void protect() throws IOException {
+        Optional<ClusterKey> plain = plainKey();
+        if (plain.isPresent() && !masters.isEmpty()) {
+            rewrite(plain.get());
+        }
+    }
+
+    private Optional<ClusterKey> plainKey() {
+        return ClusterKey.parse(text().getBytes(StandardCharsets.US_ASCII));
+    }
+
+    private void rewrite(ClusterKey key) throws IOException {
+        try (FileChannel old = openToErase(path)) {
+            store(key, false);
+            erase(old);
+        }
+    }
+
+    /** Removes the copies that a crash during {@link #store} has left. */
+    private void eraseTemporaryFiles() throws IOException {
+        if (Files.isDirectory(path.getParent())) {
+            try (DirectoryStream<Path> files = Files.newDirectoryStream(path.getParent(), "key[0-9]*.tmp")) {
+                for (Path file : files) {
+                    try (FileChannel old = openToErase(file)) {
+                        erase(old);
+                    }
+                    Files.delete(file);
+                }
+            }
+        }
+    }
+
+    /** Returns null if the file must not be overwritten. */
+    private static FileChannel openToErase(Path file) throws IOException {
+        return Files.isWritable(file) && isOnlyName(file) ? FileChannel.open(file, StandardOpenOption.WRITE) : null;
+    }
+
+    /** A freed block would otherwise keep the key in plain text, or under a retired master key. */
+    private static void erase(FileChannel file) throws IOException {
+        if (file != null) {
+            file.write(ByteBuffer.allocate(MAX_BYTES));
+            file.force(false);
+        }
+    }
+
     /** Another link to the file may be the user's backup. */
-    private boolean isOnlyName() throws IOException {
+    private static boolean isOnlyName(Path path) throws IOException {
         return !Files.isSymbolicLink(path)
                 && path.getFileSystem().supportedFileAttributeViews().contains("unix")
                 && Files.getAttribute(path, "unix:nlink").equals(1);

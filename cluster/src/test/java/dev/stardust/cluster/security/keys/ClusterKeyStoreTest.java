@@ -254,4 +254,20 @@ class ClusterKeyStoreTest {
         assertThrows(UnavailableException.class, () -> start("a").wrap(KEY, "vm-1"));
         assertArrayEquals(KEY, start("b").unwrap(start("a").wrap(KEY, "vm-1"), "vm-1"));
     }
+
+    @Test
+    void existingKeyNeedsNoMasterKeyUntilItIsExported() throws Exception {
+        plant("a", VERSION_1);
+        HostKeys keys = new HostKeys(file("a"), directory.resolve("encrypted"));
+        keys.useMasterKeys("m".repeat(32));
+        stores.put("a", new ClusterKeyStore(registry, "a", keys, () -> alive));
+        start("b");
+        start("a").export();
+        awaitHolders("a", "b");
+        assertEquals(VERSION_1, Files.readString(file("a")));
+        commit(KeyEntries.exported(ID));
+        Eventually.until(
+                "the key is wrapped", () -> new KeyFile(file("a")).lockedId().isPresent());
+        assertArrayEquals(KEY, start("a").unwrap(WRAPPED, "vm-1"));
+    }
 }
