@@ -4,11 +4,13 @@ import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.report.Summary;
+import dev.stardust.chaos.soak.Version;
 import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -67,15 +69,21 @@ record GuestIoPart(Path folder, int rounds) {
             return Summary.of(samples.get(condition).get(load)).median();
         }
 
+        /** Compares each condition with the first one. */
         ReportTable table() {
-            ReportTable table = new ReportTable(
-                    Stream.concat(Stream.of("MiB/s"), samples.keySet().stream()).toArray(String[]::new));
+            String baseline = samples.keySet().iterator().next();
+            List<String> head = new ArrayList<>(List.of("MiB/s", "range of " + baseline));
+            head.addAll(samples.keySet());
+            ReportTable table = new ReportTable(head.toArray(String[]::new));
             for (Load load : LOADS) {
+                List<Double> rates = samples.get(baseline).get(load);
+                String range =
+                        String.format(Locale.ROOT, "%.1f to %.1f", Collections.min(rates), Collections.max(rates));
                 Stream<String> cells = samples.keySet().stream()
                         .map(condition -> median(condition, load))
-                        .map(rate ->
-                                String.format(Locale.ROOT, "%.1f (%.0f %%)", rate, 100 * rate / median(PLAIN, load)));
-                table.row(Stream.concat(Stream.of(load.name()), cells).toArray(String[]::new));
+                        .map(rate -> String.format(
+                                Locale.ROOT, "%.1f (%.0f %%)", rate, 100 * rate / median(baseline, load)));
+                table.row(Stream.concat(Stream.of(load.name(), range), cells).toArray(String[]::new));
             }
             return table;
         }
@@ -112,8 +120,12 @@ record GuestIoPart(Path folder, int rounds) {
         }
     }
 
-    /** Alternates between guests on a plain and on an encrypted node, so that both see the same load of the host. */
-    void addEncryptedTo(Report report) throws IOException {
+    /**
+     * Alternates between guests on a plain and on an encrypted node, so that both see the same load of the host.
+     *
+     * @param older a built checkout to use as the baseline, or null
+     */
+    void addEncryptedTo(Report report, Path older) throws IOException {
         try (Teardown teardown = new Teardown()) {
             Path master = Files.writeString(
                     folder.resolve("master"), UUID.randomUUID().toString());
@@ -124,17 +136,25 @@ record GuestIoPart(Path folder, int rounds) {
             GuestNode encrypted = GuestNode.start(folder.resolve("e"), teardown);
             encrypted.cli("cluster export-key " + folder.resolve("recovery"));
             encrypted.cli("cluster encrypt");
-            for (GuestNode node : List.of(plain, encrypted)) {
+            List.of(plain, encrypted).forEach(node -> node.cli("cluster set dedup off"));
+            Map<String, GuestNode> nodes = new LinkedHashMap<>();
+            if (older != null) {
+                nodes.put(
+                        "older version",
+                        GuestNode.create(Files.createDirectory(folder.resolve("o")), teardown, Version.in(older))
+                                .start());
+            }
+            nodes.put(PLAIN, plain);
+            nodes.put("encrypted", encrypted);
+            for (GuestNode node : nodes.values()) {
                 node.cli("image build busybox");
-                node.cli("cluster set dedup off");
                 node.cli("run -d --name " + VM + " busybox sleep 100000");
                 new Results().measure(PLAIN, node, LOADS); // Warms up the worker.
             }
             Results results = new Results();
             for (int i = 0; i < rounds; i++) {
                 for (Load load : LOADS) {
-                    results.measure(PLAIN, plain, List.of(load));
-                    results.measure("encrypted", encrypted, List.of(load));
+                    nodes.forEach((name, node) -> results.measure(name, node, List.of(load)));
                 }
             }
             report.add("Direct I/O of a Linux guest, with its writable layer in the host's page cache, as medians of "

@@ -2,6 +2,7 @@ package dev.stardust.chaos.bench.store;
 
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.bench.InProcessCli;
+import dev.stardust.chaos.soak.Version;
 import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -22,9 +23,13 @@ record GuestNode(LocalCluster cluster, LocalCluster.Member member) {
 
     /** Returns a node that is not started yet. */
     static GuestNode create(Path folder, Teardown teardown) throws IOException {
+        return create(folder, teardown, Version.today());
+    }
+
+    static GuestNode create(Path folder, Teardown teardown, Version version) throws IOException {
         // Stopped VMs keep their memory reservations.
         LocalCluster cluster = teardown.add(new LocalCluster(folder, List.of("--memory-mib", "1000000")));
-        return new GuestNode(cluster, cluster.add(1, LocalCluster.freePortBase(1)));
+        return new GuestNode(cluster, cluster.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1), version::node));
     }
 
     /** Runs a command whose arguments contain no spaces. */

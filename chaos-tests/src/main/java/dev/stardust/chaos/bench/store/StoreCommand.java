@@ -88,6 +88,12 @@ public final class StoreCommand implements Callable<Integer> {
             description = "Run N VMs in the part 'metadata' (default: 200).")
     private int vms;
 
+    @Option(
+            names = "--from",
+            paramLabel = "FOLDER",
+            description = "Compare the part 'encrypted-io' with this built checkout of an older version.")
+    private Path from;
+
     /** A part of the benchmark, which adds its results to the report. */
     @FunctionalInterface
     private interface Part {
@@ -124,7 +130,7 @@ public final class StoreCommand implements Callable<Integer> {
         all.put("encrypted-import", (folder, report) -> new StoreRounds(images(), folder, System.err)
                 .run(List.of(new ResidentTool(true), ShellTool.borg("borg zstd,3, encrypted", "repokey")), rounds)
                 .addTo(report));
-        all.put("encrypted-io", (folder, report) -> new GuestIoPart(folder, rounds).addEncryptedTo(report));
+        all.put("encrypted-io", (folder, report) -> new GuestIoPart(folder, rounds).addEncryptedTo(report, from));
         all.put("encrypted-layer", (folder, report) -> new EncryptedLayerPart(folder, rounds).addTo(report));
         return all;
     }
