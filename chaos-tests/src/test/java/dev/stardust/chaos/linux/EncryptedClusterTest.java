@@ -106,6 +106,8 @@ class EncryptedClusterTest {
     @Order(1)
     void existingAndNewDataIsEncryptedWhileVmsRun() throws Exception {
         populated = true;
+        cli("cluster set dedup off").ok(); // Keeps the markers in the writable layers.
+
         run("a", "-e SECRET=" + markers.text("variable", UUID.randomUUID().toString()));
         plant("a", "/sealed", "/dev/shm/memory");
         cli("snapshot create a").ok();
@@ -124,6 +126,7 @@ class EncryptedClusterTest {
             assertTrue(control.contains(expected), expected + " is missing from:\n" + control);
         }
 
+        cli("cluster set dedup on").ok();
         cli("cluster encrypt").refused(6, "export-key");
         cli("cluster export-key " + folder + "/recovery").ok();
         markers.text(

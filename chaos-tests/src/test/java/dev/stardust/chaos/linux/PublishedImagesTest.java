@@ -156,12 +156,13 @@ class PublishedImagesTest {
                 "blue\n",
                 there.run("exec", "lazy", "sh", "-c", "echo $COLOR").ok().out());
         awaitEvent("else-0", "is stalled");
-        assertTrue(there.run("image", "ls").ok().out().contains("loading"));
+        assertTrue(there.run("image", "ls").ok().err().contains("is still loading"));
         there.run("prune").ok();
         proxy.inject(Fault.NONE);
         assertData(there.run(READ_DATA));
         awaitEvent("else-0", "is complete");
-        assertTrue(there.run("image", "ls").ok().out().contains("ready"));
+        assertEquals("", there.run("image", "ls").ok().err());
+        there.run("image", "push", "absent", "src/..").refused(2, "write ./src/..");
 
         assertEquals(
                 pair.nodes().client(pair.first()).get("/images/published").requiredAt("/boot/workload"),

@@ -50,9 +50,11 @@ class BucketBackupTest {
             External.run(60, List.of("/sbin/mke2fs", "-q", "-t", "ext4", "-d", files.toString(), disk, "16M"));
             old.out("volume import data " + disk);
             old.out("cluster backup --to " + url);
-            assertTrue(old.out("cluster backup --to " + url).contains(" 0 B uploaded"));
+            // The VM's boot set is recorded once, which may happen between any two backups.
+            String repeated = old.out("cluster backup --to " + url) + old.out("cluster backup --to " + url);
+            assertTrue(repeated.contains(" 0 B uploaded"), repeated);
             assertEquals(
-                    1,
+                    2,
                     old.out("cluster backups rm --keep-last 1 " + url).lines().count());
             old.operator.type("cluster restore --yes --from " + url).refused(4, "images/kept");
             old.out("image rm removed");
@@ -68,11 +70,12 @@ class BucketBackupTest {
                     .type("cluster restore --from " + S3Server.shared().url("empty"))
                     .refused(3, "has no backups");
             fresh.out("cluster restore --yes --from " + url);
-            fresh.assertReads("web", "kept", 2);
             assertTrue(fresh.out("cluster buckets ls").contains("restoring"));
+            fresh.assertReads("web", "kept", 2);
             assertTrue(fresh.operator.with("plan", DEPLOYMENT).ok().out().contains("same"));
             fresh.operator.type("cluster restore --yes --from " + url).refused(4, "already has");
-            fresh.out("cluster buckets detach " + url);
+            // On a slow host, the background download has already removed the bucket.
+            fresh.operator.type("cluster buckets detach " + url);
             assertEquals("", fresh.out("cluster buckets ls -q"));
             fresh.startReader("reader", "removed");
             fresh.assertReads("reader", "removed", 4);

@@ -210,6 +210,7 @@ public final class BackupStore {
                 write(name, plain.get());
             }
             repository.bucket().delete(key(name + Envelope.PLAIN));
+            repository.digests().setDigest(name, "");
         }
     }
 

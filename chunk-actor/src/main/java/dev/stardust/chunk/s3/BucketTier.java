@@ -102,9 +102,7 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
         this.registry = registry;
         this.state = new BucketState(registry);
         this.space = new DownloadSpace(
-                registry,
-                node.host(),
-                () -> node.store().mover().home().path(node.store().folder()).toFile());
+                registry, node.host(), () -> node.store().mover().homePath().toFile());
         this.cluster = cluster;
         this.opener = opener;
         this.allHostsReadBuckets = allHostsReadBuckets;

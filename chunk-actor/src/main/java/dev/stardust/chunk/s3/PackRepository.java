@@ -174,13 +174,22 @@ public final class PackRepository implements AutoCloseable {
         long bytes = 0;
         boolean convertible = false;
         String problem = "";
-        for (Bucket.Item item : health.track(Activity.LIST, () -> bucket.list(prefix()))) {
+        List<Bucket.Item> items = health.track(Activity.LIST, () -> bucket.list(prefix()));
+        Set<String> encrypted = items.stream()
+                .flatMap(item -> BackupStore.parse(item.key()).stream())
+                .filter(BackupStore.Listed::encrypted)
+                .map(BackupStore.Listed::name)
+                .collect(Collectors.toSet());
+        for (Bucket.Item item : items) {
             if (item.key().endsWith(Envelope.PLAIN)) {
                 bytes += item.bytes();
                 Optional<String> backup = BackupStore.parse(item.key()).map(BackupStore.Listed::name);
-                if (backup.isPresent() && digests.digestOf(backup.get()).isEmpty()) {
+                if (backup.isPresent()
+                        && !encrypted.contains(backup.get())
+                        && digests.digestOf(backup.get()).isEmpty()) {
                     problem = "cannot encrypt backup " + backup.get() + ": this cluster has no record of writing it."
-                            + " Check who can write to the bucket, and run 'stardust cluster backups rm URL "
+                            + " Someone else wrote it, or the cluster state was restored since. Create a new backup,"
+                            + " then run 'stardust cluster backups rm URL "
                             + backup.get() + "'";
                 } else {
                     convertible = true;

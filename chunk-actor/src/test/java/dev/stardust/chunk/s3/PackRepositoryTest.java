@@ -200,6 +200,9 @@ class PackRepositoryTest {
         List<ChunkId> ids = upload(1, 8);
         backUp(ids);
         bucket.objects.putAll(plain);
+        repository.digests().setDigest(BACKUP, "");
+        repository.plainObjects();
+        assertEquals("", repository.health().problem(), "removing the backup would delete the encrypted one too");
         assertEquals(ids, new BackupStore(repository).read(BACKUP).chunks());
         collect(List.of());
         assertEquals(ids, new BackupStore(repository).read(BACKUP).chunks());

@@ -38,12 +38,14 @@ final class BucketCommands {
     }
 
     static void backUp(ApiClient client, String url, boolean partial) {
-        Buckets.BackupResult done = Jobs.run(
-                client,
-                Buckets.BACKUP,
-                new Buckets.BackupRequest(completeUrl(url), partial),
-                "backing up",
-                soFar -> {});
+        Buckets.BackupResult done = Interruption.noting(
+                "the backup continues in the background: see 'stardust job ls'",
+                () -> Jobs.run(
+                        client,
+                        Buckets.BACKUP,
+                        new Buckets.BackupRequest(completeUrl(url), partial),
+                        "backing up",
+                        soFar -> {}));
         warn(done.warnings());
         CliContext.current()
                 .out()
@@ -71,12 +73,14 @@ final class BucketCommands {
     }
 
     static void restore(ApiClient client, String url, String backup, boolean waits, boolean allowUnencrypted) {
-        Jobs.run(
-                client,
-                Buckets.RESTORE,
-                new Buckets.RestoreRequest(completeUrl(url), backup, true, waits, allowUnencrypted),
-                "downloading",
-                soFar -> {});
+        Interruption.noting(
+                "the restore continues in the background: see 'stardust job ls'",
+                () -> Jobs.run(
+                        client,
+                        Buckets.RESTORE,
+                        new Buckets.RestoreRequest(completeUrl(url), backup, true, waits, allowUnencrypted),
+                        "downloading",
+                        soFar -> {}));
         CliContext.current()
                 .out()
                 .println(

@@ -73,12 +73,14 @@ final class EncryptionCommands {
             }
             return status
                     ? client.ask(Encryption.STATUS, null)
-                    : Jobs.run(
-                            client,
-                            Encryption.ENCRYPT,
-                            new Encryption.Encrypt(recoveryKey == null ? null : readKey()),
-                            "",
-                            this::printProgress);
+                    : Interruption.noting(
+                            "the encryption continues in the background: see 'stardust cluster encrypt --status'",
+                            () -> Jobs.run(
+                                    client,
+                                    Encryption.ENCRYPT,
+                                    new Encryption.Encrypt(recoveryKey == null ? null : readKey()),
+                                    "",
+                                    this::printProgress));
         }
 
         private String readKey() {

@@ -61,7 +61,7 @@ final class ImageCommand {
 
         @Override
         void show(PrintWriter out, JsonNode images) {
-            TextTable table = new TextTable("NAME", "KIND", "SIZE", "BOOT", "MANIFEST", "SHA256", "STATUS");
+            TextTable table = new TextTable("NAME", "KIND", "SIZE", "BOOT", "MANIFEST", "SHA256");
             for (JsonNode i : images) {
                 table.row(
                         i.path("name").asText(),
@@ -69,8 +69,12 @@ final class ImageCommand {
                         Units.bytes(i.path("sizeBytes").asLong()),
                         BootText.of(i.path("boot")),
                         i.path("manifest").asText().substring(0, 12),
-                        i.path("sha256").asText(),
-                        i.path("loading").asBoolean() ? "loading" : "ready");
+                        i.path("sha256").asText());
+                if (i.path("loading").asBoolean()) {
+                    CliContext.current()
+                            .err()
+                            .println("note: image " + i.path("name").asText() + " is still loading");
+                }
             }
             table.print(out);
         }

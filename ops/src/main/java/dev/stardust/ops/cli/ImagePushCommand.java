@@ -4,6 +4,7 @@ import dev.stardust.chunk.distribution.ImageAddress;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Images.Pushed;
 import dev.stardust.ops.resource.Images.Sought;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -89,6 +90,12 @@ final class ImagePushCommand implements Callable<Integer> {
             throw new CliException(
                     CliException.USAGE,
                     "--name and --sign do not apply to registries: push to a URL, or to a directory such as ./images");
+        }
+        if (target != null && Files.isDirectory(CliContext.current().path(target))) {
+            CliContext.current()
+                    .err()
+                    .println("note: " + target + " is taken as a registry reference. For the directory, write ./"
+                            + target);
         }
         Sought to = ImagePull.seek(client, target == null ? image : target, target != null);
         // Mirrors do not accept pushes. The last source is the registry itself.

@@ -167,6 +167,8 @@ final class BackupRestorer {
     private void restoreEntries() {
         List<String> keys = backup.entries().keySet().stream()
                 .filter(key -> hasKey || !key.startsWith(Kind.MEMORIES.key("")))
+                // Garbage collection deletes a boot set whose image is not restored yet.
+                .sorted(Comparator.comparing(key -> key.startsWith(Kind.FIRST_READS.key(""))))
                 .toList();
         for (List<String> part : Batches.of(keys, ENTRIES_PER_CHANGE)) {
             await(member.registry()

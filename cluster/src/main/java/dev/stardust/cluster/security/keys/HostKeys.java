@@ -61,8 +61,12 @@ public final class HostKeys implements StateCipher {
 
     /** Returns why the cluster key is unreadable, unless the host can start without it. */
     public Optional<String> whyLocked() throws IOException {
-        boolean locked = neededId().map(id -> file.read(id).isEmpty()).orElseGet(() -> encrypted && id().isEmpty());
+        boolean locked = neededId().map(id -> file.read(id).isEmpty()).orElseGet(() -> encrypted && !hasKey());
         return locked ? Optional.of(file.problem()) : Optional.empty();
+    }
+
+    private synchronized boolean hasKey() {
+        return inUse != null || id().isPresent();
     }
 
     private Optional<String> neededId() throws IOException {
@@ -113,7 +117,12 @@ public final class HostKeys implements StateCipher {
 
     /** Stores the cluster key under the current master key. Refuses a key that this host's data does not use. */
     public synchronized void install(byte[] recoveryKey) throws IOException {
-        install(parseNeeded(recoveryKey));
+        ClusterKey key = parseNeeded(recoveryKey);
+        if (encrypted && neededId().isEmpty()) {
+            inUse = key; // Only the cluster state can confirm this key, so repairMark stores it.
+        } else {
+            install(key);
+        }
     }
 
     /** Encrypts with this key, but stores nothing until {@link #markEncrypted}, because the join may be refused. */

@@ -140,10 +140,15 @@ class HostKeysTest {
             assertEquals(Optional.empty(), open(OLD).whyLocked());
             Files.delete(file());
             assertTrue(open(OLD).whyLocked().isPresent());
-            open(OLD).install(key.encoded());
-            open(OLD).repairMark("another key");
+            HostKeys wrong = open(OLD);
+            wrong.install(ClusterKey.generate().encoded());
+            wrong.repairMark(key.id());
+            assertTrue(open(OLD).whyLocked().isPresent(), "the key of another cluster is not stored");
             assertEquals(damaged, Files.readString(mark()));
-            open(OLD).repairMark(key.id());
+            HostKeys right = open(OLD);
+            right.install(key.encoded());
+            assertEquals(Optional.empty(), right.whyLocked());
+            right.repairMark(key.id());
             assertEquals(intact, Files.readString(mark()));
         }
         Files.writeString(mark(), HostKeys.withChecksum("stardust-encrypted-2 " + key.id()));
