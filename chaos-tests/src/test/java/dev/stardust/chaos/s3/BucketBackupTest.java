@@ -14,6 +14,9 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.IntSupplier;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -206,6 +209,39 @@ class BucketBackupTest {
             fresh.operator.type("cluster restore --yes --from " + url).refused(6, "--allow-unencrypted");
             fresh.out("cluster restore --yes --allow-unencrypted --from " + url);
             assertEquals("warm\n", fresh.operator.shell("app", "cat /run/persistent/region"));
+        }
+    }
+
+    @Test
+    @Tag("soak")
+    void aFollowerTakesOverTheDownloadOfTheLeader() throws Exception {
+        try (BucketCluster old = new BucketCluster(directory.resolve("old"), 1)) {
+            old.importImage("large", 128);
+            old.out("cluster backup --to " + S3Server.shared().url(prefix));
+        }
+        try (FaultProxy proxy = new FaultProxy(S3Server.shared().port());
+                BucketCluster fresh = new BucketCluster(directory.resolve("new"), 2)) {
+            String url = S3Server.url(prefix, proxy);
+            IntSupplier percent = () ->
+                    fresh.operator.get("/cluster/buckets").at("/0/percent").asInt(-1);
+            fresh.out("cluster restore --yes --from " + url);
+            proxy.inject(request -> {
+                LockSupport.parkNanos(3_000_000_000L);
+                return Fault.NONE;
+            });
+            BucketCluster.await("the leader has recorded progress", () -> percent.getAsInt() > 0);
+            proxy.inject(Fault.STALL);
+            String follower =
+                    fresh.operator.get("/cluster").path("leader").asText().equals("new-1") ? "new-2" : "new-1";
+            FutureTask<String> detach =
+                    new FutureTask<>(() -> fresh.operator.at(follower).out("cluster buckets detach " + url));
+            new Thread(detach).start();
+            BucketCluster.await("the follower has claimed the download", () -> percent.getAsInt() == 0);
+            proxy.inject(Fault.NONE);
+            detach.get();
+            assertEquals("", fresh.out("cluster buckets ls -q"));
+            fresh.startReader("reader", "large");
+            fresh.assertReads("reader", "large", 128);
         }
     }
 }

@@ -124,6 +124,7 @@ class TiersTest {
         assertTrue(operator.out("inspect c").contains("l1=1.0 MiB  l2=0 B  l3=0 B  remote=0 B  shared=1.0 MiB"));
         operator.out("tier unpin image/data");
         assertFalse(operator.out("tier ls").contains("pinned"));
+        assertTrue(operator.out("events").contains("unpin image/data from L2"));
     }
 
     @Test

@@ -51,6 +51,10 @@ final class BucketDownload {
 
     void run(Progress progress) throws IOException {
         requireUnchanged(entry.isDownloading());
+        if (entry.total() > 0) {
+            // Resetting the total makes any other host give up the download at its next checkpoint.
+            checkpoint(entry.downloaded());
+        }
         boolean restores = entry.role() == BucketEntry.Role.RESTORING;
         if (!restores) {
             state.revoke(); // A collection would move chunks to packs that are not listed yet.

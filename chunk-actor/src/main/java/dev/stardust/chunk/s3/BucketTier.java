@@ -358,7 +358,7 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
                 downloadOnce(started, progress);
                 return;
             } catch (BucketDownload.SupersededException e) {
-                // The leader had begun the same download. It stops once this host has recorded progress.
+                // The leader had begun the same download. The next attempt takes it over.
                 if (attempt == TAKE_OVER_ATTEMPTS) {
                     throw e;
                 }

@@ -51,7 +51,9 @@ final class CloneCommand extends ResultCommand<Plan> {
             throw new CliException(CliException.USAGE, "--count must be at least 1, not " + count);
         }
         List<String> names = name != null && count == 1 ? List.of(name) : numbered(client);
-        return Jobs.run(client, Snapshots.CLONE, new Snapshots.Clone(of, names, host), of, state -> {});
+        return Interruption.noting(
+                "cloning continues in the background: see 'stardust job ls'",
+                () -> Jobs.run(client, Snapshots.CLONE, new Snapshots.Clone(of, names, host), of, state -> {}));
     }
 
     private List<String> numbered(ApiClient client) {

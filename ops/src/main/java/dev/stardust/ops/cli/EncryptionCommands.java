@@ -100,9 +100,14 @@ final class EncryptionCommands {
             List<HostProgress> switched = all.hosts().stream()
                     .filter(host -> host.layerBytes() != null)
                     .toList();
+            // All hosts report the same buckets.
             long left = switched.stream()
-                    .mapToLong(host -> host.layerBytes() + host.chunkBytes() + host.bucketBytes())
-                    .sum();
+                            .mapToLong(host -> host.layerBytes() + host.chunkBytes())
+                            .sum()
+                    + switched.stream()
+                            .mapToLong(HostProgress::bucketBytes)
+                            .max()
+                            .orElse(0);
             String line = switched.size() + " of " + all.hosts().size() + " hosts encrypt new data, and have "
                     + Units.bytes(left) + " left to convert";
             if (!line.equals(printed) && System.nanoTime() - nextPrintNs >= 0) {

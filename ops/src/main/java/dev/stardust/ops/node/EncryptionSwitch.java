@@ -278,6 +278,8 @@ final class EncryptionSwitch {
                 problem = "the node is down: start it, or run 'stardust node rm " + picture.hostName(host) + "'";
             } else if (picture.hosts().get(host).level() < HostEntry.STORAGE_LEVEL) {
                 problem = "the node runs an older Stardust version: upgrade it";
+            } else if (e instanceof CliException && e.getCause() instanceof IOException) {
+                problem = "the node does not respond: make sure that it is running and reachable";
             }
             return new HostProgress(
                     picture.hostName(host), Encryption.UNKNOWN, null, null, null, null, problem, List.of());

@@ -177,7 +177,8 @@ final class BucketRoutes {
                         entry.url(),
                         entry.role().name().toLowerCase(Locale.ROOT),
                         entry.isDownloading()
-                                ? Integer.valueOf((int) (100 * entry.downloaded() / Math.max(1, entry.total())))
+                                ? Integer.valueOf(
+                                        entry.total() == 0 ? 0 : (int) (100 * entry.downloaded() / entry.total()))
                                 : null,
                         buckets.problem(entry)))
                 .toArray(Buckets.UsedBucket[]::new);

@@ -7,6 +7,7 @@ import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.resource.Tiers;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
@@ -31,7 +32,11 @@ final class RequestAudit {
                 ? call.word(first.group(1))
                 : call.body() instanceof JsonNode vm
                         ? vm.path("name").asText("")
-                        : call.all(ApiServer.FILE_NAME).stream().findFirst().orElse("");
+                        : call.body() instanceof Tiers.Target target
+                                ? target.name()
+                                : call.all(ApiServer.FILE_NAME).stream()
+                                        .findFirst()
+                                        .orElse("");
         String action = RequestDescriptions.of(operation, name);
         String by = caller(call);
         String vmId = RequestDescriptions.isAboutVm(action, name)
