@@ -144,6 +144,7 @@ class BucketBackupTest {
                 old.importImage("cold", 8);
                 old.startReader("idle", "cold");
                 old.out("kill idle");
+                old.out("run --name once -v notes:/notes busybox touch /notes/kept");
                 old.operator.with("deploy", file).ok();
                 proxy.inject(request -> request.matches("PUT .*/backups/.*") ? Fault.STALL : Fault.NONE);
                 old.nodes.client(old.operator.at()).post("/cluster/backups", Map.of("url", url));
@@ -164,7 +165,9 @@ class BucketBackupTest {
                 assertEquals(
                         "volume\ndisk\n", fresh.operator.shell("db", "cat /data/file /file; touch /data/new; sync"));
                 assertTrue(fresh.operator.with("plan", file).ok().out().contains("same"));
-                assertEquals("idle-backup\n", fresh.out("snapshot ls -q"));
+                assertEquals(
+                        List.of("idle-backup", "once-backup"),
+                        fresh.out("snapshot ls -q").lines().sorted().toList());
                 proxy.inject(Fault.STALL);
                 assertTrue(fresh.out("cluster buckets ls").contains("restoring"));
                 fresh.restart(fresh.nodes.member("new-1"));
@@ -175,6 +178,8 @@ class BucketBackupTest {
                         () -> fresh.operator.get("/cluster/buckets").isEmpty());
                 fresh.out("run --name idle --host new-1 --from idle-backup");
                 fresh.assertReads("idle", "cold", 8);
+                fresh.out("run -d --name once --from once-backup");
+                assertEquals("data\nnotes\n", fresh.out("volume ls -q"));
             }
         }
     }

@@ -220,7 +220,7 @@ final class NodeSettingOptions {
         put(options, "bind", bind);
         put(options, "port-base", portBase);
         put(options, "memory-mib", memoryMib);
-        put(options, "token-file", tokenFile == null ? null : tokenFile.toAbsolutePath());
+        putPath(options, "token-file", tokenFile);
         put(options, "confine", confine);
         put(options, "nat", nat);
         put(options, "downtime-limit-ms", downtimeLimitMs);
@@ -229,18 +229,18 @@ final class NodeSettingOptions {
         put(options, "accel", accel);
         put(options, "registry", registry);
         put(options, "registry-mirror", registryMirror);
-        put(options, "serve-images", serveImages == null ? null : serveImages.toAbsolutePath());
+        putPath(options, "serve-images", serveImages);
         put(options, "serve-images-address", serveImagesAddress);
         put(options, "zstd-level", zstdLevel);
-        put(options, "l2-dir", l2Dir == null ? null : l2Dir.toAbsolutePath());
+        putPath(options, "l2-dir", l2Dir);
         put(options, "l2-size", l2Size);
-        put(options, "l3-dir", l3Dir == null ? null : l3Dir.toAbsolutePath());
+        putPath(options, "l3-dir", l3Dir);
         put(options, "l3-size", l3Size);
         put(options, "tier-watermarks", tierWatermarks);
         put(options, "tier-cold-after", tierColdAfter);
-        put(options, "master-key-file", masterKeyFile == null ? null : masterKeyFile.toAbsolutePath());
+        putPath(options, "master-key-file", masterKeyFile);
         put(options, "master-key-command", masterKeyCommand);
-        put(options, "recovery-key-file", recoveryKeyFile == null ? null : recoveryKeyFile.toAbsolutePath());
+        putPath(options, "recovery-key-file", recoveryKeyFile);
         put(options, "mtu", mtu);
         put(options, "l4-url", l4Url == null ? null : BucketCommands.completeUrl(l4Url));
         put(options, "fast-boot", fastBoot);
@@ -255,5 +255,14 @@ final class NodeSettingOptions {
         if (value != null) {
             options.put(name, value.toString());
         }
+    }
+
+    private static void putPath(Map<String, String> options, String name, Path path) {
+        if (path != null && path.toString().isEmpty()) {
+            throw new CliException(
+                    CliException.USAGE,
+                    "--" + name + " is empty. To unset it, run 'stardust down' and delete its line from node.yaml");
+        }
+        put(options, name, path == null ? null : path.toAbsolutePath());
     }
 }

@@ -183,7 +183,8 @@ final class BackupCapture {
         String made = Instant.now().truncatedTo(ChronoUnit.MILLIS).toString();
         entries.put(
                 Kind.SNAPSHOTS.key(name),
-                Kind.SNAPSHOTS.write(new SnapshotEntry(vm, made, "from a cluster backup", null, 0, 0)));
+                Kind.SNAPSHOTS.write(new SnapshotEntry(vm, made, "from a cluster backup", null, 0, 0)
+                        .marked(SnapshotEntry.BACKUP, true)));
         warnings.add("VM " + vm.name() + " " + reason + ", so it is restored as snapshot " + name
                 + ", without its deployment, rules or memory checkpoints");
     }

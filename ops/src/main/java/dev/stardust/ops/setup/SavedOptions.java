@@ -14,7 +14,7 @@ final class SavedOptions {
     /** Returns the text with these options. Comments are kept if the file has one setting per line. */
     static String merge(String yaml, Map<String, String> options) throws IOException {
         List<String> lines = new ArrayList<>(yaml.lines().toList());
-        if (!lines.stream().allMatch(line -> line.matches("\\s*(#.*)?|---|[a-z-]+:.*"))) {
+        if (!lines.stream().allMatch(line -> line.matches("\\s*(#.*)?|---|[a-z0-9-]+:.*"))) {
             lines.clear();
             new YAMLMapper()
                     .readTree(yaml)

@@ -18,6 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 class SavedOptionsTest {
     @Test
     void commentsAndOtherSettingsAreKept() throws IOException {
+        assertEquals("l3-dir: /mnt # slow\n", SavedOptions.merge("l3-dir: /mnt # slow", Map.of()));
         assertEquals(
                 "# VPN\nmtu: 1400\nname: \"no\"\n",
                 SavedOptions.merge("name: a\n# VPN\nmtu: 1400", Map.of("name", "no")));

@@ -257,10 +257,10 @@ final class VmSteps {
             if (overwrites(volume)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
-                        "cannot create VM " + wanted.spec().name() + ": it needs its own copy of volume "
+                        "cannot create VM " + wanted.spec().name() + ": its copy of a volume would be named "
                                 + volume.name()
-                                + ", but a volume of that name already exists. Choose another name for the VM, or run"
-                                + " 'stardust volume rm " + volume.name() + "'");
+                                + ", but a volume of that name already exists. Choose another name for the VM, or"
+                                + " delete that volume's data with 'stardust volume rm " + volume.name() + "'");
             }
         }
     }

@@ -8,6 +8,7 @@ import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.VmSpec;
+import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.spec.Workload;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -30,7 +31,7 @@ import java.util.stream.Stream;
  * @param pausedUs how long the guest was paused
  * @param scheduled true if the VM's snapshot schedule created it and may remove it, otherwise null
  * @param part set for a partial snapshot, whose disk ids only serve to detect later disk changes; otherwise null
- * @param marks any of {@link #PROTECTED}, {@link #AUTOMATIC} and {@link #UNFLUSHED}; null for none
+ * @param marks any of {@link #PROTECTED}, {@link #AUTOMATIC}, {@link #BACKUP} and {@link #UNFLUSHED}; null for none
  * @param revision the revision of its deployment that the VM ran, or null
  * @param copiedBytes the bytes of memory that were copied and hashed, or null
  * @param devices the reports of the devices, if a snapshot of the disks includes them; otherwise null
@@ -56,6 +57,9 @@ public record SnapshotEntry(
 
     /** Marks a disk snapshot that may lack recent writes, because the guest could not flush them. */
     public static final String UNFLUSHED = "unflushed";
+
+    /** Marks a snapshot that stands for a VM in a cluster backup. The backup restores the VM's volumes separately. */
+    public static final String BACKUP = "backup";
 
     public SnapshotEntry {
         marks = marks == null || marks.isEmpty() ? null : Collections.unmodifiableSet(new TreeSet<>(marks));
@@ -217,13 +221,19 @@ public record SnapshotEntry(
 
     /** Returns the spec of a clone of this snapshot, with its own name and addresses. */
     public ResolvedSpec another(String snapshot, String name) {
-        return SpecRestore.fromSnapshot(
+        ResolvedSpec clone = SpecRestore.fromSnapshot(
                         whole(snapshot),
                         snapshot,
                         name,
                         spec.networks().stream().map(ResolvedSpec.Nic::forClone).toList(),
                         false)
                 .withFolders(List.of());
+        boolean replacesOriginal = has(BACKUP) && name.equals(spec.name());
+        return replacesOriginal
+                ? clone.withVolumes(spec.extras().volumes().stream()
+                        .map(VolumeMount::asWanted)
+                        .toList())
+                : clone;
     }
 
     /**
