@@ -54,7 +54,7 @@ class PortableDedupTest {
 
     @AfterEach
     void restoreTheDefaults() throws Exception {
-        for (String setting : List.of("dedup on", "dedup-after 60", "dedup-rate 32", "collect-after 1200")) {
+        for (String setting : List.of("dedup on", "dedup-after 60", "dedup-rate 8", "collect-after 1200")) {
             operator.out("cluster set " + setting);
         }
     }

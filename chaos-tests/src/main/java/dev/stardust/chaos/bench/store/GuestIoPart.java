@@ -30,7 +30,7 @@ record GuestIoPart(Path folder, int rounds) {
     private static final int DEDUP_AFTER_S = 8;
 
     /** At the default rate, this much takes longer to deduplicate than a round takes. */
-    private static final int BACKLOG_MIB = 256;
+    private static final int BACKLOG_MIB = 192;
 
     private static final List<Load> LOADS = List.of(
             new Load(
