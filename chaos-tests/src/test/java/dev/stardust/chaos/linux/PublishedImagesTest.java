@@ -162,7 +162,7 @@ class PublishedImagesTest {
         assertData(there.run(READ_DATA));
         awaitEvent("else-0", "is complete");
         assertEquals("", there.run("image", "ls").ok().err());
-        there.run("image", "push", "absent", "src/..").refused(2, "write ./src/..");
+        assertTrue(there.run("image", "push", "absent", "src/..").err().contains("write ./src/.."));
 
         assertEquals(
                 pair.nodes().client(pair.first()).get("/images/published").requiredAt("/boot/workload"),

@@ -25,7 +25,6 @@ import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -47,11 +46,6 @@ final class AgentCase implements LinuxCase {
     @Override
     public boolean hasAgent() {
         return true;
-    }
-
-    @Override
-    public Duration limit() {
-        return Duration.ofMinutes(2);
     }
 
     @Override
