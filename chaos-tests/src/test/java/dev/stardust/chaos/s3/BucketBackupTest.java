@@ -162,12 +162,6 @@ class BucketBackupTest {
             }
             try (BucketCluster fresh = new BucketCluster(directory.resolve("new"), 2)) {
                 fresh.out("cluster restore --yes --from " + url);
-                assertEquals(
-                        "volume\ndisk\n", fresh.operator.shell("db", "cat /data/file /file; touch /data/new; sync"));
-                assertTrue(fresh.operator.with("plan", file).ok().out().contains("same"));
-                assertEquals(
-                        List.of("idle-backup", "once-backup"),
-                        fresh.out("snapshot ls -q").lines().sorted().toList());
                 proxy.inject(Fault.STALL);
                 assertTrue(fresh.out("cluster buckets ls").contains("restoring"));
                 fresh.restart(fresh.nodes.member("new-1"));
@@ -176,6 +170,12 @@ class BucketBackupTest {
                 BucketCluster.await(
                         "the download has finished",
                         () -> fresh.operator.get("/cluster/buckets").isEmpty());
+                assertEquals(
+                        "volume\ndisk\n", fresh.operator.shell("db", "cat /data/file /file; touch /data/new; sync"));
+                assertTrue(fresh.operator.with("plan", file).ok().out().contains("same"));
+                assertEquals(
+                        List.of("idle-backup", "once-backup"),
+                        fresh.out("snapshot ls -q").lines().sorted().toList());
                 fresh.out("run --name idle --host new-1 --from idle-backup");
                 fresh.assertReads("idle", "cold", 8);
                 fresh.out("run -d --name once --from once-backup");
