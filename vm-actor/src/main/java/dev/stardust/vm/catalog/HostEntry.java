@@ -56,8 +56,11 @@ public record HostEntry(
     /** The feature level of storage tiers, buckets, inline deduplication and encryption at rest. */
     public static final int STORAGE_LEVEL = 6;
 
+    /** Adds layered images, shared mappings, sleeping VMs, overcommit and containers. */
+    public static final int DENSITY_LEVEL = 7;
+
     /** The feature level of this version. */
-    public static final int LEVEL = STORAGE_LEVEL;
+    public static final int LEVEL = DENSITY_LEVEL;
 
     public HostEntry {
         hypervisors = hypervisors == null ? List.of(Hypervisor.KVM) : List.copyOf(hypervisors);
