@@ -23,6 +23,8 @@ public record ImageBoot(
 
     /** The file system type of the images that Stardust builds. */
     public static final String EXT4 = "ext4";
+    /** The root type of a layered image. Internal: not part of the supported API. */
+    public static final String LAYERS = "layers";
 
     /**
      * A kernel that was found in an image.
@@ -35,6 +37,11 @@ public record ImageBoot(
 
     /** Whether Stardust's initrd grows the root file system to fill a larger disk. */
     boolean fillsDisk() {
-        return own == null && root.equals(WHOLE_DISK) && rootType.equals(EXT4);
+        return own == null && root.equals(WHOLE_DISK) && (rootType.equals(EXT4) || layered());
+    }
+
+    /** Whether the root is an overlay of layers. Internal: not part of the supported API. */
+    public boolean layered() {
+        return LAYERS.equals(rootType);
     }
 }

@@ -44,4 +44,9 @@ public record ImageLinux(
         return new ImageLinux(
                 kernel.image(), null, kernel.modules(), boot.root(), boot.rootType(), boot.init(), boot.args());
     }
+
+    /** Whether the root is an overlay of layers. Internal: not part of the supported API. */
+    public boolean layered() {
+        return ImageBoot.LAYERS.equals(rootType);
+    }
 }
