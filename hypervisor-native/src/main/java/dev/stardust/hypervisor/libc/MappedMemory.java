@@ -86,6 +86,18 @@ public final class MappedMemory implements AutoCloseable {
         overlay(at, length, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1);
     }
 
+    /** Replaces part of this mapping with a shared, read-only part of a file, or with zeros if {@code fd} is -1. */
+    public void overlayReadOnly(long at, long bytes, int fd, long offset) {
+        checkPart(at, bytes);
+        mmap(
+                address + at,
+                bytes,
+                PROT_READ,
+                (fd < 0 ? MAP_PRIVATE | MAP_ANONYMOUS : MAP_SHARED) | MAP_FIXED,
+                fd,
+                offset);
+    }
+
     private void overlay(long at, long bytes, int flags, int fd) {
         checkPart(at, bytes);
         mmap(address + at, bytes, PROT_READ | PROT_WRITE, flags | MAP_FIXED, fd, 0);

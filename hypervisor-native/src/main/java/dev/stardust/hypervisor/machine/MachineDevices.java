@@ -6,6 +6,8 @@ import dev.stardust.hypervisor.boot.AcpiPlatform.VirtioSlot;
 import dev.stardust.hypervisor.kvm.KvmVm;
 import dev.stardust.hypervisor.libc.EventFd;
 import dev.stardust.hypervisor.memory.GuestMemory;
+import dev.stardust.hypervisor.memory.MemoryRegion;
+import dev.stardust.hypervisor.memory.SharedWindow;
 import dev.stardust.hypervisor.platform.Bus;
 import dev.stardust.hypervisor.ratelimit.Rate;
 import dev.stardust.hypervisor.ratelimit.RateLimit;
@@ -124,6 +126,9 @@ final class MachineDevices implements AutoCloseable {
                     faults.accept(name, message);
                 }
             }));
+            if (device.window() != null) {
+                resources.add(addWindow(index, device.window()));
+            }
             vm.addIrqfd(interrupt.fd(), slot(index).gsi());
             for (int queue = 0; queue < transport.queueCount(); queue++) {
                 resources.add(routeNotifications(index, queue, transport.notifyFd(queue)));
@@ -138,6 +143,26 @@ final class MachineDevices implements AutoCloseable {
             resources.closeAfter(e);
             throw e;
         }
+    }
+
+    /** Shows a device's window to the guest and to all devices, until the result is closed. */
+    private AutoCloseable addWindow(int index, SharedWindow window) {
+        MemoryRegion region = window.region();
+        vm.setMemory(MemorySlots.FIRST_WINDOW + index, region, false);
+        memory.addWindow(window);
+        return () -> {
+            memory.removeWindow(window);
+            if (!closing) {
+                vm.setMemory(
+                        MemorySlots.FIRST_WINDOW + index,
+                        region.slice(region.guestAddress(), region.guestAddress()),
+                        false);
+                if (running) {
+                    pause(); // Another device may still be reading the window, which is unmapped next.
+                    resume();
+                }
+            }
+        };
     }
 
     private AutoCloseable routeNotifications(int index, int queue, EventFd to) {

@@ -24,6 +24,9 @@ final class MemorySlots {
     /** The slot of the BIOS ROM. The RAM slots follow it. */
     static final int ROM = 0;
 
+    /** A device's window has this slot plus the device's index. */
+    static final int FIRST_WINDOW = 64;
+
     /** The slots of plugged ranges lie between these two. KVM has 32,764 slots. */
     private static final int FIRST_PLUGGED = 256;
 

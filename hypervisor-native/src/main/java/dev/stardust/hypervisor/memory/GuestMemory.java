@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.stream.Stream;
 import org.agrona.DirectBuffer;
 import org.agrona.MutableDirectBuffer;
 import org.agrona.UnsafeApi;
@@ -38,6 +39,9 @@ public final class GuestMemory implements AutoCloseable {
 
     /** Empty after close. The array is replaced, never modified. */
     private volatile MemoryBlock[] blocks;
+
+    /** The regions of the {@link SharedWindow}s. The array is replaced, never modified. */
+    private volatile MemoryRegion[] windows = {};
 
     private volatile Arrival arrival;
 
@@ -190,6 +194,18 @@ public final class GuestMemory implements AutoCloseable {
         blocks = more;
     }
 
+    /** Lets devices read a window. The caller keeps ownership. */
+    public synchronized void addWindow(SharedWindow window) {
+        windows = Stream.concat(Stream.of(windows), Stream.of(window.region())).toArray(MemoryRegion[]::new);
+    }
+
+    /** Reverses {@link #addWindow}. Requests in flight may still read the window. */
+    public synchronized void removeWindow(SharedWindow window) {
+        windows = Stream.of(windows)
+                .filter(other -> !other.equals(window.region()))
+                .toArray(MemoryRegion[]::new);
+    }
+
     /** Size of the boot RAM and its virtio-mem regions; zero once closed. */
     public long sizeBytes() {
         return blocks.length == 0 ? 0 : ram.sizeBytes();
@@ -314,6 +330,26 @@ public final class GuestMemory implements AutoCloseable {
         throw new GuestFaultException(guestAddress, length, sizeBytes());
     }
 
+    /** Like {@link #contains}, but also accepts a range in a window. */
+    public boolean isReadable(long guestAddress, long length) {
+        return contains(guestAddress, length) || inWindow(guestAddress, length) != 0;
+    }
+
+    /** Like {@link #checkedAddress}, but also accepts a range in a window. A write there would crash the process. */
+    public long readableAddress(long guestAddress, long length) {
+        long translated = inWindow(guestAddress, length);
+        return translated != 0 ? translated : checkedAddress(guestAddress, length);
+    }
+
+    private long inWindow(long guestAddress, long length) {
+        for (MemoryRegion window : windows) {
+            if (window.contains(guestAddress, length)) {
+                return window.address() + (guestAddress - window.guestAddress());
+            }
+        }
+        return 0;
+    }
+
     private MemoryBlock blockOf(long guestAddress, long length) {
         for (MemoryBlock block : blocks) {
             if (block.translate(guestAddress, length) != 0) {
@@ -381,13 +417,13 @@ public final class GuestMemory implements AutoCloseable {
 
     /** Copies guest memory into the whole array. */
     public void read(long guestAddress, byte[] into) {
-        new UnsafeBuffer(checkedAddress(guestAddress, into.length), into.length).getBytes(0, into);
+        new UnsafeBuffer(readableAddress(guestAddress, into.length), into.length).getBytes(0, into);
     }
 
     /** Copies guest memory into a buffer. */
     public void read(long guestAddress, MutableDirectBuffer into, int offset, int length) {
         into.boundsCheck(offset, length);
-        long from = checkedAddress(guestAddress, length);
+        long from = readableAddress(guestAddress, length);
         UnsafeApi.copyMemory(null, from, into.byteArray(), into.addressOffset() + offset, length);
     }
 

@@ -6,7 +6,8 @@ import org.agrona.MutableDirectBuffer;
 
 /**
  * The buffers of one virtio request: first the device-readable ones, then the device-writable ones. It is a validated
- * copy of the descriptors, so later changes by the guest driver have no effect. All ranges lie in guest RAM.
+ * copy of the descriptors, so later changes by the guest driver have no effect. All ranges lie in guest RAM, except
+ * that a readable one may lie in a read-only window.
  */
 public final class DescriptorChain {
     private final GuestMemory memory;
@@ -34,7 +35,7 @@ public final class DescriptorChain {
 
     /** Appends a buffer. The caller has checked the capacity. */
     void add(long address, long length, boolean writable) {
-        if (!memory.contains(address, length)) {
+        if (!(writable ? memory.contains(address, length) : memory.isReadable(address, length))) {
             throw new VirtioFaultException("a descriptor points to guest address 0x" + Long.toHexString(address)
                     + ", length " + length + ", which is not in RAM");
         }

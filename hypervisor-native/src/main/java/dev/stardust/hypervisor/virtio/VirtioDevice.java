@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.virtio;
 
+import dev.stardust.hypervisor.memory.SharedWindow;
 import dev.stardust.hypervisor.metrics.DeviceMetrics;
 import java.util.List;
 
@@ -53,6 +54,11 @@ public interface VirtioDevice extends AutoCloseable {
      */
     default boolean servedElsewhere() {
         return false;
+    }
+
+    /** Returns the read-only memory that the device shows to the guest, or null. The device closes it. */
+    default SharedWindow window() {
+        return null;
     }
 
     /** Called when the driver is ready, with the negotiated subset of the offered features. */

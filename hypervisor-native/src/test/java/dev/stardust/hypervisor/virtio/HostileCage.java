@@ -3,6 +3,7 @@ package dev.stardust.hypervisor.virtio;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.memory.MemoryLayout;
+import dev.stardust.hypervisor.memory.SharedWindow;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -13,8 +14,12 @@ import org.agrona.concurrent.UnsafeBuffer;
 final class HostileCage implements AutoCloseable {
     static final int RAM_BYTES = 1 << 20;
 
+    private static final long WINDOW = 1L << 31;
     private static final int PROT_READ_WRITE = 3;
     private static final byte CANARY = (byte) 0xc5;
+
+    /** A device that wrote to this read-only window would crash the test. */
+    private final SharedWindow window = new SharedWindow(WINDOW, RAM_BYTES);
 
     private final GuestMemory memory;
     private final HostileSubject subject;
@@ -31,6 +36,7 @@ final class HostileCage implements AutoCloseable {
             Libc.check(Libc.C.mprotect(guard, GuestMemory.GUARD_BYTES, PROT_READ_WRITE), "mprotect");
             Libc.C.memset(guard, CANARY, GuestMemory.GUARD_BYTES);
         }
+        memory.addWindow(window);
         subject = factory.open(memory);
         guest = new TestGuest(subject.device(), memory);
     }
@@ -67,7 +73,7 @@ final class HostileCage implements AutoCloseable {
 
     /** Returns a random number that is likely to break bounds checks. */
     static long number(Random random) {
-        return switch (random.nextInt(8)) {
+        return switch (random.nextInt(9)) {
             case 0 -> random.nextInt(16);
             case 1 -> random.nextInt(RAM_BYTES);
             case 2 -> RAM_BYTES - random.nextInt(64);
@@ -75,6 +81,8 @@ final class HostileCage implements AutoCloseable {
             case 4 -> -random.nextInt(64);
             case 5 -> 1L << random.nextInt(64);
             case 6 -> random.nextInt(RAM_BYTES) & ~15;
+            case 7 ->
+                WINDOW + (random.nextBoolean() ? random.nextInt(RAM_BYTES) & ~15 : RAM_BYTES - random.nextInt(64));
             default -> (1L << random.nextInt(64)) - 1;
         };
     }
@@ -91,5 +99,6 @@ final class HostileCage implements AutoCloseable {
         guest.close();
         subject.close();
         memory.close();
+        window.close();
     }
 }

@@ -5,6 +5,7 @@ import dev.stardust.hypervisor.virtio.blk.HostileDisk;
 import dev.stardust.hypervisor.virtio.console.HostileConsole;
 import dev.stardust.hypervisor.virtio.mem.HostileMemory;
 import dev.stardust.hypervisor.virtio.net.HostileNic;
+import dev.stardust.hypervisor.virtio.pmem.HostilePmem;
 import dev.stardust.hypervisor.virtio.rng.HostileRng;
 import dev.stardust.hypervisor.virtio.scsi.HostileCd;
 import dev.stardust.hypervisor.virtio.vsock.HostileVsock;
@@ -23,6 +24,7 @@ final class HostileDevices {
         all.put("console", memory -> new HostileConsole());
         all.put("mem", memory -> new HostileMemory());
         all.put("net", memory -> new HostileNic());
+        all.put("pmem", HostilePmem::new);
         all.put("rng", memory -> new HostileRng());
         all.put("scsi", memory -> new HostileCd());
         all.put("vsock", memory -> new HostileVsock());

@@ -56,7 +56,7 @@ public final class BlockTransfer {
         for (int i = 0; i < from.readableCount(); i++) {
             long skipped = Math.min(left, from.length(i));
             long part = from.length(i) - skipped;
-            writeBuffer(disk, at, from.memory().checkedAddress(from.address(i) + skipped, part), part);
+            writeBuffer(disk, at, from.memory().readableAddress(from.address(i) + skipped, part), part);
             left -= skipped;
             at += part;
         }

@@ -193,7 +193,7 @@ public final class ConsoleDevice implements VirtioDevice {
         printed.add(left);
         for (int i = 0; left > 0; i++) {
             int length = (int) Math.min(chain.length(i), left);
-            window.wrap(chain.memory().checkedAddress(chain.address(i), length), length);
+            window.wrap(chain.memory().readableAddress(chain.address(i), length), length);
             backend.output(window, 0, length);
             left -= length;
         }

@@ -112,7 +112,7 @@ final class TransmitHandler {
             long length = chain.length(i) - skipped;
             skip -= skipped;
             if (length > 0) {
-                putVector(count++, chain.memory().checkedAddress(chain.address(i) + skipped, length), length);
+                putVector(count++, chain.memory().readableAddress(chain.address(i) + skipped, length), length);
             }
         }
         return count;

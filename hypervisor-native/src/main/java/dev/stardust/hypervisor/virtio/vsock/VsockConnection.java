@@ -276,7 +276,7 @@ final class VsockConnection {
             skip -= skipped;
             left -= part;
             if (part > 0) {
-                forwardToHost(chain.memory().checkedAddress(chain.address(i) + skipped, part), part);
+                forwardToHost(chain.memory().readableAddress(chain.address(i) + skipped, part), part);
             }
         }
     }
