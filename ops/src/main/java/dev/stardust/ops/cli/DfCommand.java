@@ -29,13 +29,14 @@ final class DfCommand extends ResultCommand<Usage.DiskSpace> {
                         types.row(type.type(), Integer.toString(type.count()), Units.bytes(type.logicalBytes())));
         types.print(out);
         out.println();
-        TextTable hosts = new TextTable("HOST", "CHUNKS", "WRITABLE", "STORED");
+        TextTable hosts = new TextTable("HOST", "CHUNKS", "WRITABLE", "LAYERS", "STORED");
         space.hosts()
                 .forEach(host -> hosts.row(
                         host.host(),
                         Units.bytes(host.chunkBytes()),
                         Units.bytes(host.writableBytes()),
-                        Units.bytes(host.chunkBytes() + host.writableBytes())));
+                        Units.bytes(host.layerBytes()),
+                        Units.bytes(host.chunkBytes() + host.writableBytes() + host.layerBytes())));
         hosts.print(out);
         out.println();
         out.println("logical " + Units.bytes(space.logicalBytes()) + ", stored " + Units.bytes(space.storedBytes())

@@ -75,15 +75,15 @@ final class UsageRoutes {
                 type("bases", Kind.BASES, base -> manifests(base.disks(), base.memory())),
                 type("cached boots", Kind.BOOTS, boot -> manifests(boot.spec())));
         List<Usage.HostSpace> hosts = new ArrayList<>();
-        reports.forEach(
-                (host, report) -> hosts.add(new Usage.HostSpace(host, report.chunkBytes(), report.deltaBytes())));
+        reports.forEach((host, report) ->
+                hosts.add(new Usage.HostSpace(host, report.chunkBytes(), report.deltaBytes(), report.layerBytes())));
         if (member.chunks().remote().isPresent()) {
             warnings.add(
                     "chunks that are only in the bucket are not counted as stored, so the ratio can be too high. See 'stardust tier status'");
         }
         long logical = types.stream().mapToLong(Usage.TypeSpace::logicalBytes).sum();
         long stored = hosts.stream()
-                .mapToLong(host -> host.chunkBytes() + host.writableBytes())
+                .mapToLong(host -> host.chunkBytes() + host.writableBytes() + host.layerBytes())
                 .sum();
         return new Usage.DiskSpace(
                 logical, stored, stored == 0 ? 0 : (double) logical / stored, types, hosts, warnings);

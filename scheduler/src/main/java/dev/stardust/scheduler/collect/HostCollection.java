@@ -15,6 +15,7 @@ import dev.stardust.cluster.registry.WatchEvent;
 import dev.stardust.vm.actor.LocalRoots;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Roots;
+import dev.stardust.vm.image.LayerFiles;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -101,6 +102,7 @@ public final class HostCollection implements AutoCloseable {
         private volatile Roots needed;
         private CompletableFuture<Boolean> marked;
         private CompletableFuture<SweepReport> freed;
+        private long freedLayerBytes;
 
         Run(String id) throws IOException {
             this.id = id;
@@ -151,6 +153,7 @@ public final class HostCollection implements AutoCloseable {
 
         SweepReport free() {
             try {
+                freedLayerBytes = LayerFiles.removeUnused(data);
                 return marking.free();
             } catch (IOException e) {
                 throw new UncheckedIOException(e.getMessage(), e);
@@ -226,7 +229,7 @@ public final class HostCollection implements AutoCloseable {
                 Run now = run;
                 run.freed = run.freed == null ? run.marked.thenApplyAsync(marked -> now.free(), freeing) : run.freed;
                 return run.freed.isDone()
-                        ? new Answer(true, List.of(), run.freed.join().freedBytes(), "")
+                        ? new Answer(true, List.of(), run.freed.join().freedBytes() + run.freedLayerBytes, "")
                         : Answer.of(false);
             }
             case END -> end();

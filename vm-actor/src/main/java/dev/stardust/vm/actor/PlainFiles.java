@@ -104,6 +104,7 @@ public final class PlainFiles {
                 DataLayout.temporary(data),
                 DataLayout.bootFiles(data),
                 DataLayout.layerCache(data),
+                DataLayout.layerFiles(data),
                 DataLayout.copies(data),
                 DataLayout.uploads(data),
                 DataLayout.aeron(data))) {

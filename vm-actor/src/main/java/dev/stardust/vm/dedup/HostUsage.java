@@ -41,10 +41,23 @@ public final class HostUsage {
      * @param chunkBytes the stored size of the chunks
      * @param deltaBytes the stored size of the writable layers
      * @param error the first failure, which makes the numbers incomplete; or empty
+     * @param layerBytes the size of the files of image layers
      */
     public record Report(
-            int vms, long vmBytes, int volumes, long volumeBytes, long chunkBytes, long deltaBytes, String error)
-            implements ClusterMessage {}
+            int vms,
+            long vmBytes,
+            int volumes,
+            long volumeBytes,
+            long chunkBytes,
+            long deltaBytes,
+            String error,
+            long layerBytes)
+            implements ClusterMessage {
+        public Report(
+                int vms, long vmBytes, int volumes, long volumeBytes, long chunkBytes, long deltaBytes, String error) {
+            this(vms, vmBytes, volumes, volumeBytes, chunkBytes, deltaBytes, error, 0);
+        }
+    }
 
     private HostUsage(ChunkNode chunks, HostDisks disks) {
         this.chunks = chunks;
@@ -70,6 +83,7 @@ public final class HostUsage {
         long volumeBytes = volumes.stream()
                 .mapToLong(volume -> logicalBytes(() -> disks.volumes().layers(volume)))
                 .sum();
+        long layerBytes = read(disks.layerFiles()::storedBytes, 0L);
         return new Report(
                 vms.size(),
                 vmBytes,
@@ -77,7 +91,8 @@ public final class HostUsage {
                 volumeBytes,
                 chunks.store().stats().storedBytes(),
                 deltaBytes,
-                errors.isEmpty() ? "" : errors.get(0));
+                errors.isEmpty() ? "" : errors.get(0),
+                layerBytes);
     }
 
     private long logicalBytes(BlockingTasks.Work<DiskLayers> disk) {

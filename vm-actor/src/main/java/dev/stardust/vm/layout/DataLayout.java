@@ -122,6 +122,11 @@ public final class DataLayout {
         return plainRoot(data).resolve(BOOT_FILES);
     }
 
+    /** Image layers that guests map and containers mount, assembled from chunks. */
+    public static Path layerFiles(Path data) {
+        return plainRoot(data).resolve("layer-files");
+    }
+
     /** Memory of migrated VMs, kept so that a later migration sends fewer pages. */
     public static Path migrationCache(Path data) {
         return data.resolve("moved");

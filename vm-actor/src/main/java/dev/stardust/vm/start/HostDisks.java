@@ -16,6 +16,7 @@ import dev.stardust.chunk.volume.OverlayFiles;
 import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.image.LayerFiles;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.Shape;
@@ -43,6 +44,7 @@ public final class HostDisks {
     private final DiskArrivals arrivals;
     private final PrefetchLists prefetchLists;
     private final HostVolumes volumes;
+    private final LayerFiles layerFiles;
     private final VmDirectories directories;
 
     /**
@@ -68,7 +70,13 @@ public final class HostDisks {
         this.shared = shared;
         this.arrivals = arrivals;
         this.prefetchLists = prefetchLists;
+        layerFiles = new LayerFiles(data, chunks);
         volumes = new HostVolumes(DataLayout.volumes(data), store, chunks, arrivals);
+    }
+
+    /** Returns the host's files of image layers. */
+    public LayerFiles layerFiles() {
+        return layerFiles;
     }
 
     /** Returns the host's named volumes. */

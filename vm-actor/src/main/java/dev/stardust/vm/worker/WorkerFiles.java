@@ -142,6 +142,7 @@ final class WorkerFiles {
             Path ram = DataLayout.ram(data);
             files.read(made(DataLayout.bases(ram)))
                     .read(made(DataLayout.bootFiles(ram)))
+                    .read(made(DataLayout.layerFiles(ram)))
                     .write(made(DataLayout.run(ram)))
                     .write(DataLayout.workerRam(folder));
         }
@@ -169,6 +170,7 @@ final class WorkerFiles {
         return files.read(made(DataLayout.segments(data)))
                 .read(made(DataLayout.bases(data)))
                 .read(made(DataLayout.bootFiles(data)))
+                .read(made(DataLayout.layerFiles(data)))
                 // Allow the parent of the aeron directory, because a restarted node recreates that directory.
                 .write(made(DataLayout.run(data)))
                 .write(made(only == null ? vms : use.spare() ? SpareDirectory.of(folder) : vms.resolve(only.vm())))
