@@ -1,5 +1,6 @@
 package dev.stardust.chaos.bench;
 
+import dev.stardust.chaos.bench.density.DensityCommand;
 import dev.stardust.chaos.bench.store.StoreCommand;
 import dev.stardust.chaos.bench.vmm.VmmCommand;
 import java.util.Map;
@@ -16,6 +17,7 @@ public final class Benches {
         all.put("cli", new CliCommand());
         all.put("cluster", new ClusterCommand());
         all.put("copy", new CopyCommand());
+        all.put("density", new DensityCommand());
         all.put("exits", new ExitsCommand());
         all.put("hotplug", new HotplugCommand());
         all.put("memory", new MemoryBenchCommand());

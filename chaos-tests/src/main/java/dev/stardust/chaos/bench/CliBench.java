@@ -42,17 +42,8 @@ record CliBench(List<String> program, LocalCluster cluster, Timings took) {
         LocalCluster cluster = teardown.add(new LocalCluster(Files.createDirectory(directory)));
         LocalCluster.Member node = cluster.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1), version::node);
         cluster.form(LIMIT_S * 1000);
-        // The resident JVM exits when its directory is deleted.
-        CliBench bench = new CliBench(
-                List.of(
-                        "env",
-                        "STARDUST_RESIDENT=on",
-                        "XDG_RUNTIME_DIR=" + directory.getParent(),
-                        "STARDUST_TOKEN_FILE=" + cluster.tokenFile(),
-                        "STARDUST_NODE=" + node.address() + ":" + node.portBase(),
-                        version.home().resolve("stardust").toString()),
-                cluster,
-                new Timings());
+        CliBench bench =
+                new CliBench(ResidentCli.command(version, cluster, directory.getParent()), cluster, new Timings());
         bench.run("image build busybox");
         bench.run("run -d --name idle busybox sleep 1000000");
         if (GuestRunner.kvm().usable()) {

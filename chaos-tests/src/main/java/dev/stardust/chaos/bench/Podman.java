@@ -8,8 +8,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Sets up podman with its own storage, as a peer for benchmarks. */
-final class Podman {
+/** Sets up podman with its own storage, as a peer for benchmarks. Internal: not part of the supported API. */
+public final class Podman {
     private static final int LIMIT_S = 300;
     /** Gives containers no network of their own, and ulimits that any machine allows. */
     private static final String SETTINGS =
@@ -25,6 +25,11 @@ final class Podman {
 
     /** Returns the start of a command line. The teardown removes all containers. */
     static List<String> command(Path folder, Teardown teardown) throws IOException {
+        return command(folder, "vfs", teardown);
+    }
+
+    /** Like {@link #command(Path, Teardown)}, with another storage driver. */
+    public static List<String> command(Path folder, String driver, Teardown teardown) throws IOException {
         Path settings = Files.writeString(
                 folder.resolve("containers.conf"), SETTINGS.formatted(External.present("runc") ? "runc" : "crun"));
         // An empty file keeps podman from contacting an image registry for a missing image.
@@ -34,7 +39,7 @@ final class Podman {
                 "CONTAINERS_CONF=" + settings,
                 "CONTAINERS_REGISTRIES_CONF=" + registries,
                 "podman",
-                "--storage-driver=vfs",
+                "--storage-driver=" + driver,
                 "--root=" + folder.resolve("containers"),
                 "--runroot=" + folder.resolve("running"));
         teardown.add(() -> {

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.bench;
 
+import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.report.Summary;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -10,13 +11,13 @@ import java.util.Set;
 
 /**
  * Collects durations in milliseconds by label. The first value of each label is a warm-up and is excluded from the
- * median.
+ * median. Internal: not part of the supported API.
  */
-final class Timings {
+public final class Timings {
     private final Map<String, List<Double>> tookMs = new LinkedHashMap<>();
 
     /** Runs the work, and records and returns its duration. */
-    double time(String what, Runnable work) {
+    public double time(String what, Runnable work) {
         long beganNs = System.nanoTime();
         work.run();
         double ms = (System.nanoTime() - beganNs) / 1e6;
@@ -50,7 +51,14 @@ final class Timings {
         return Math.round(all.getMin()) + " to " + Math.round(all.getMax());
     }
 
-    static String ratio(double one, double other) {
+    /** Returns a table of all labels, with the ratio of each median to that of the baseline. */
+    public ReportTable comparedWith(String baseline) {
+        ReportTable table = new ReportTable("", "median ms", "range", "ratio");
+        names().forEach(name -> table.row(name, cell(name), spread(name), ratio(medianMs(name), medianMs(baseline))));
+        return table;
+    }
+
+    public static String ratio(double one, double other) {
         return String.format(Locale.ROOT, "%.2f", one / other);
     }
 }

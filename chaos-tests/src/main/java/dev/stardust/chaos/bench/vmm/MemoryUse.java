@@ -6,33 +6,33 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * The host memory used by a group of VMs.
+ * The host memory used by a group of VMs. Internal: not part of the supported API.
  *
  * @param vms the number of VMs
  * @param processes the number of processes that run them
- * @param memory the memory of those processes
+ * @param memory the memory of those processes, with the guest RAM selected
  * @param availableKib the drop in the host's available memory, including kernel memory and guest RAM
  */
-record MemoryUse(int vms, int processes, Smaps memory, long availableKib) {
+public record MemoryUse(int vms, int processes, Smaps memory, long availableKib) {
     private static final Path MEMINFO = Path.of("/proc/meminfo");
     private static final String AVAILABLE = "MemAvailable:";
 
     /** The process memory per VM, without guest RAM. */
     double ownKib() {
-        return (double) (memory.pssKib() - memory.guestKib()) / vms;
+        return (double) (memory.pssKib() - memory.selectedKib()) / vms;
     }
 
     double guestKib() {
-        return (double) memory.guestKib() / vms;
+        return (double) memory.selectedKib() / vms;
     }
 
     /** The drop in the host's available memory per VM, without guest RAM. */
     double machineKib() {
-        return (double) (availableKib - memory.guestKib()) / vms;
+        return (double) (availableKib - memory.selectedKib()) / vms;
     }
 
     /** The host's current MemAvailable. */
-    static long availableNowKib() throws IOException {
+    public static long availableNowKib() throws IOException {
         return availableKib(Files.readAllLines(MEMINFO));
     }
 
