@@ -13,7 +13,6 @@ import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -46,7 +45,7 @@ public record BucketBackup(List<ChunkId> manifests, List<ChunkId> chunks, String
     }
 
     private static String hex(List<ChunkId> ids) {
-        return ids.stream().map(id -> HexFormat.of().formatHex(id.toBytes())).collect(Collectors.joining());
+        return ids.stream().map(ChunkId::hex).collect(Collectors.joining());
     }
 
     byte[] encode() throws IOException {

@@ -2,7 +2,6 @@ package dev.stardust.vm.catalog;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.vm.catalog.StartSource.Restore;
-import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.network.GuestNic;
 import dev.stardust.vm.network.NicSpec;
 import dev.stardust.vm.network.PortForward;
@@ -13,8 +12,6 @@ import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.Hardware;
 import dev.stardust.vm.spec.Hypervisor;
-import dev.stardust.vm.spec.Overhead;
-import dev.stardust.vm.spec.PersistentMemory;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.StoredSave;
 import dev.stardust.vm.spec.VmSpec;
@@ -373,9 +370,7 @@ public record ResolvedSpec(
 
     /** Returns the part of this snapshot that a cached boot shares between VMs: disks, memory and device state. */
     public ResolvedSpec bootAlone() {
-        ResolvedSpec shared = new ResolvedSpec(
-                "boot", memoryMib, cpus, Boot.TEST_GUEST, disks, null, null, null, memory, state, false, null);
-        return shared.on(hypervisor).withHardware(extras.hardware());
+        return SpecRestore.sharedBoot(this);
     }
 
     /** Returns whether the VM resumes from a cached boot. */
@@ -390,12 +385,7 @@ public record ResolvedSpec(
 
     /** Returns the spec as it was requested, without the effects of a cached boot. */
     public ResolvedSpec asWanted() {
-        List<Disk> asked = disks.stream().map(Disk::asWanted).toList();
-        return (isBooted()
-                        ? coldBooting(name, asked, networks)
-                        : starting(name, asked, networks, base, memory, state, itself))
-                .withVolumes(
-                        extras.volumes().stream().map(VolumeMount::asWanted).toList());
+        return SpecRestore.withoutCachedBoot(this);
     }
 
     /** Returns a copy that keeps the cached-boot disks of {@code made} wherever both specs request the same content. */
@@ -460,13 +450,7 @@ public record ResolvedSpec(
 
     /** Returns the host memory in MiB that the VM needs on that hypervisor: guest RAM plus overhead. */
     public int costMib(Hypervisor on) {
-        // NAT by passt needs a dedicated worker. Whether the host uses passt is unknown here, so assume that it does.
-        boolean passt = !on.driver().has(Capability.USER_NETWORK)
-                && linux != null
-                && networks.stream().anyMatch(nic -> nic.bridge() == null);
-        PersistentMemory persistent = extras.persistentMemory();
-        boolean ownWorker = strict || passt || extras.mounts() || persistent != null;
-        return memoryMib + (persistent == null ? 0 : persistent.costMib()) + Overhead.mib(on, memoryMib, ownWorker);
+        return MemoryCost.mib(this, on);
     }
 
     /** Returns whether only a verified boot receives the VM's persistent memory. */

@@ -1,5 +1,7 @@
 package dev.stardust.vm.catalog;
 
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -88,5 +90,32 @@ final class SpecRestore {
                 from.saved().memory(),
                 from.saved().deviceState(),
                 from.storedItself());
+    }
+
+    static ResolvedSpec sharedBoot(ResolvedSpec saved) {
+        ResolvedSpec shared = new ResolvedSpec(
+                "boot",
+                saved.memoryMib(),
+                saved.cpus(),
+                Boot.TEST_GUEST,
+                saved.disks(),
+                null,
+                null,
+                null,
+                saved.memory(),
+                saved.state(),
+                false,
+                null);
+        return shared.on(saved.hypervisor()).withHardware(saved.extras().hardware());
+    }
+
+    static ResolvedSpec withoutCachedBoot(ResolvedSpec spec) {
+        List<ResolvedSpec.Disk> requested =
+                spec.disks().stream().map(ResolvedSpec.Disk::asWanted).toList();
+        ResolvedSpec plain = spec.isBooted()
+                ? spec.coldBooting(spec.name(), requested, spec.networks())
+                : spec.withSystem(requested, spec.linux(), spec.workload());
+        return plain.withVolumes(
+                spec.extras().volumes().stream().map(VolumeMount::asWanted).toList());
     }
 }

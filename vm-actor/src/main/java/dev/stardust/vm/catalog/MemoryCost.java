@@ -1,0 +1,23 @@
+package dev.stardust.vm.catalog;
+
+import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.Overhead;
+import dev.stardust.vm.spec.PersistentMemory;
+
+/** Computes the host memory that a VM needs when its guest uses all of its RAM. */
+final class MemoryCost {
+    private MemoryCost() {}
+
+    static int mib(ResolvedSpec vm, Hypervisor on) {
+        // NAT by passt needs a dedicated worker. Whether the host uses passt is unknown here, so assume that it does.
+        boolean passt = !on.driver().has(Capability.USER_NETWORK)
+                && vm.linux() != null
+                && vm.networks().stream().anyMatch(nic -> nic.bridge() == null);
+        PersistentMemory persistent = vm.extras().persistentMemory();
+        boolean ownWorker = vm.strict() || passt || vm.extras().mounts() || persistent != null;
+        return vm.memoryMib()
+                + (persistent == null ? 0 : persistent.costMib())
+                + Overhead.mib(on, vm.memoryMib(), ownWorker);
+    }
+}
