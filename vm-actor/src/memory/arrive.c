@@ -5,6 +5,7 @@
  */
 #define _GNU_SOURCE
 #include "arrive.h"
+#include "window.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -39,6 +40,7 @@ struct arrival {
   char *ram;
   size_t bytes;
   int base, wanted, faults;
+    struct window *window; /* replaces the base, if set */
   _Atomic uint8_t *here;
   unsigned shift;
   uint32_t pieces, awaited_count;
@@ -53,8 +55,9 @@ static void map_pieces(struct arrival *a, uint32_t first, uint32_t end) {
   size_t length = (end == a->pieces ? a->bytes : (size_t)end << a->shift) - at;
   struct uffdio_range range = {.start = (uintptr_t)a->ram + at, .len = length};
   int flags = MAP_PRIVATE | MAP_FIXED | MAP_NORESERVE;
-  if (mmap(a->ram + at, length, PROT_READ | PROT_WRITE, flags, a->base, (off_t)at) == MAP_FAILED
-      || ioctl(a->faults, UFFDIO_WAKE, &range) < 0) {
+  bool mapped = a->window ? window_map(a->window, a->ram, at, at + length)
+                            : mmap(a->ram + at, length, PROT_READ | PROT_WRITE, flags, a->base, (off_t)at) != MAP_FAILED;
+    if (!mapped || ioctl(a->faults, UFFDIO_WAKE, &range) < 0) {
     perror("cannot map the guest's memory (is vm.max_map_count below 65530?)");
     _exit(1);
   }
@@ -101,6 +104,7 @@ static void map_rest(struct arrival *a) {
 
 static void close_files(struct arrival *a) {
   close(a->base);
+    window_close(a->window);
   close(a->wanted);
   close(a->faults);
   if (a->here != MAP_FAILED) munmap(a->here, HERE_BYTES);
@@ -182,21 +186,34 @@ static bool start(struct arrival *a) {
   return errno == 0;
 }
 
-struct arrival *arrival_begin(char *ram, size_t bytes, const char *base, const char *here, const char *wanted, int once) {
-  struct arrival *a = calloc(1, sizeof *a);
-  if (!a) return NULL;
+static struct arrival *begin(struct arrival *a, char *ram, size_t bytes, const char *here, const char *wanted, int once) {
   a->ram = ram;
   a->bytes = bytes;
   a->here = MAP_FAILED;
   a->faults = -1;
-  a->base = open(base, O_RDONLY | O_CLOEXEC);
   a->wanted = open(wanted, O_WRONLY | O_APPEND | O_CLOEXEC);
-  if (a->base >= 0 && a->wanted >= 0 && open_here(a, here) && catch_faults(a) && (!once || never_again()) && start(a)) return a;
+  bool opened = (a->base >= 0 || a->window) && a->wanted >= 0;
+    if (opened && open_here(a, here) && catch_faults(a) && (!once || never_again()) && start(a)) return a;
   int error = errno;
   close_files(a);
   free(a);
   errno = error;
   return NULL;
+}
+
+struct arrival *arrival_begin(char *ram, size_t bytes, const char *base, const char *here, const char *wanted, int once) {
+    struct arrival *a = calloc(1, sizeof *a);
+    if (!a) return NULL;
+    a->base = open(base, O_RDONLY | O_CLOEXEC);
+    return begin(a, ram, bytes, here, wanted, once);
+}
+
+struct arrival *arrival_begin_window(char *memory, size_t bytes, const char *list, const char *here, const char *wanted, int once) {
+    struct arrival *a = calloc(1, sizeof *a);
+    if (!a) return NULL;
+    a->base = -1;
+    a->window = window_open(list);
+    return begin(a, memory, bytes, here, wanted, once);
 }
 
 int arrival_is_whole(struct arrival *a) { return a->whole; }

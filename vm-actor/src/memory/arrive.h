@@ -11,6 +11,9 @@ struct arrival;
  */
 struct arrival *arrival_begin(char *ram, size_t bytes, const char *base, const char *here, const char *wanted, int once);
 
+/* Like arrival_begin(), for a DAX window. `list` is as for window_open(). */
+struct arrival *arrival_begin_window(char *memory, size_t bytes, const char *list, const char *here, const char *wanted, int once);
+
 /* Whether all pieces are mapped and loading has finished. */
 int arrival_is_whole(struct arrival *arrival);
 

@@ -6,6 +6,8 @@
  *   With STARDUST_HERE and STARDUST_WANTED, the base is loaded lazily.
  * - The virtio-mem regions follow the boot RAM in the same file, but QEMU before 8.1 maps files only from their start. The whole file is
  *   mapped once, and the path REGION_PATH followed by an offset opens a window into that mapping.
+ * - The DAX window consists of several files, but a memory backend has only one. WINDOW_PATH opens the files that STARDUST_WINDOW
+ *   lists as one. With STARDUST_WINDOW_HERE and STARDUST_WINDOW_WANTED, they are loaded lazily.
  * - To free a ballooned page, QEMU punches a hole in the RAM's file and gives up if that fails. A clone's base must not change, so
  *   the hole is skipped and only the clone's private copy of the page is dropped.
  * - QEMU's user network lets a guest reach the host's loopback address, where the node listens, through the gateway address. All
@@ -20,6 +22,7 @@
 #define _GNU_SOURCE
 #undef _FILE_OFFSET_BITS
 #include "../memory/arrive.h"
+#include "../memory/window.h"
 
 #include <arpa/inet.h>
 #include <dlfcn.h>
@@ -66,6 +69,17 @@ enum { MAX_FDS = 4096, HUGE_PAGE_BYTES = 2 << 20, MAX_REPORTED_BYTES = 4 << 20 }
 /* For each descriptor of a virtio-mem region, the region's offset in the file. */
 static size_t region_offsets[MAX_FDS];
 
+static const char WINDOW_PATH[] = "/proc/self/stardust-window";
+static char *window;
+static size_t window_bytes;
+/* An empty file of the window's size, which QEMU believes to map. */
+static int window_fd = -1;
+
+static int open_window(void) {
+    window_fd = memfd_create("stardust-window", MFD_CLOEXEC);
+    return window_fd < 0 || ftruncate(window_fd, window_bytes) < 0 ? -1 : window_fd;
+}
+
 static int in_regions(uintptr_t address) { return address - (uintptr_t)ram - boot_bytes < ram_bytes - boot_bytes; }
 
 /* Returns 0 for any other descriptor, including a region's that QEMU has closed and reused. */
@@ -92,7 +106,8 @@ static int keeps_regions(void) { return access("keep-regions", F_OK) == 0; }
 
 static int open_by(const char *name, const char *path, int flags, mode_t mode) {
   if (strncmp(path, REGION_PATH, strlen(REGION_PATH)) == 0) return open_region(strtoull(path + strlen(REGION_PATH), NULL, 10));
-  const char *base = getenv("STARDUST_BASE");
+  if (window && strcmp(path, WINDOW_PATH) == 0) return open_window();
+    const char *base = getenv("STARDUST_BASE");
   opener *real = (opener *)dlsym(RTLD_NEXT, name);
   if (ram_fd >= 0 || strcmp(path, base ? base : "/proc/self/fd/0") != 0) return real(path, flags, mode);
   ram_fd = real(path, base ? (flags & ~O_ACCMODE) | O_RDONLY : flags, mode);
@@ -121,17 +136,37 @@ static void hand_over_watch(void) {
   close(faults);
 }
 
+/* Reserves aligned addresses. The margins remain as guard pages. */
+static char *reserve(memory_mapper *real, size_t bytes) {
+    char *reserved = real(NULL, bytes + 2 * HUGE_PAGE_BYTES, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    return reserved == MAP_FAILED ? NULL : reserved + HUGE_PAGE_BYTES - (uintptr_t)reserved % HUGE_PAGE_BYTES;
+}
+
+/* Runs when the RAM is mapped, because QEMU then gives up userfaultfd. */
+static bool map_window(memory_mapper *real) {
+    const char *list = getenv("STARDUST_WINDOW");
+    if (!list) return true;
+    window_bytes = strtoull(getenv("STARDUST_WINDOW_BYTES"), NULL, 10);
+    window = reserve(real, window_bytes);
+    if (!window) return false;
+    const char *here = getenv("STARDUST_WINDOW_HERE");
+    if (here) return arrival_begin_window(window, window_bytes, list, here, getenv("STARDUST_WINDOW_WANTED"), 0) != NULL;
+    struct window *layers = window_open(list);
+    bool mapped = layers && window_map(layers, window, 0, window_bytes);
+    window_close(layers);
+    return mapped;
+}
+
 static void *map_ram(memory_mapper *real, void *at, size_t length, int protection, int flags) {
   const char *base = getenv("STARDUST_BASE");
   struct stat file;
   if (fstat(ram_fd, &file) < 0) return MAP_FAILED;
   size_t bytes = length;
   if ((size_t)file.st_size > length) {
-    /* QEMU has reserved addresses for the boot RAM only. The margins remain as guard pages. */
-    bytes = file.st_size;
-    char *reserved = real(NULL, bytes + 2 * HUGE_PAGE_BYTES, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    if (reserved == MAP_FAILED) return MAP_FAILED;
-    at = reserved + HUGE_PAGE_BYTES - (uintptr_t)reserved % HUGE_PAGE_BYTES;
+    /* QEMU has reserved addresses for the boot RAM only. */
+        bytes = file.st_size;
+        at = reserve(real, bytes);
+        if (!at) return MAP_FAILED;
     flags |= MAP_FIXED | MAP_NORESERVE;
   }
   void *mapped = real(at, bytes, protection, base ? (flags & ~MAP_TYPE) | MAP_PRIVATE : flags, ram_fd, 0);
@@ -141,6 +176,7 @@ static void *map_ram(memory_mapper *real, void *at, size_t length, int protectio
   ram_bytes = bytes;
   is_clone = base != NULL;
   hand_over_watch();
+    if (!map_window(real)) return MAP_FAILED;
   const char *here = getenv("STARDUST_HERE");
   if (here && !arrival_begin(ram, bytes, base, here, getenv("STARDUST_WANTED"), 1)) return MAP_FAILED;
   return here || never_again() ? ram : MAP_FAILED;
@@ -149,7 +185,8 @@ static void *map_ram(memory_mapper *real, void *at, size_t length, int protectio
 static void *map_by(const char *name, void *at, size_t length, int protection, int flags, int fd, off64_t offset) {
   memory_mapper *real = (memory_mapper *)dlsym(RTLD_NEXT, name);
   if (fd >= 0 && fd == ram_fd) return map_ram(real, at, length, protection, flags);
-  size_t region = ram ? region_offset(fd) : 0;
+  if (fd >= 0 && fd == window_fd) return window;
+    size_t region = ram ? region_offset(fd) : 0;
   if (!region) return real(at, length, protection, flags, fd, offset);
   errno = EINVAL;
   return length <= ram_bytes - region ? ram + region : MAP_FAILED;

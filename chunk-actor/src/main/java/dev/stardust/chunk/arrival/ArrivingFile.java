@@ -6,15 +6,20 @@ import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.ChunkReader;
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.hypervisor.machine.Resources;
 import java.io.IOException;
 import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
 import java.util.stream.IntStream;
 
 /**
@@ -38,11 +43,25 @@ public final class ArrivingFile implements AutoCloseable {
     private final int shift;
     private final BitSet lacking = new BitSet();
     private final NativeBuffer presentFlag = new NativeBuffer(1);
-    private final NativeFile data;
+    private final NavigableMap<Long, NativeFile> data = new TreeMap<>();
+    private final Resources opened = new Resources();
     private final NativeFile here;
+
+    /**
+     * One of several files that hold the content together. No extent crosses its bounds. Internal: not part of the
+     * supported API.
+     *
+     * @param whole the additional name that the file gets once it is complete
+     */
+    public record Part(long offset, Path file, Path whole) {}
 
     /** Opens a file that was created since the host last booted, to continue filling it. */
     ArrivingFile(Path file, Manifest manifest) throws IOException {
+        this(file, List.of(new Part(0, file, null)), manifest);
+    }
+
+    /** Opens content that is stored in parts. {@code file} only names the marker file. */
+    ArrivingFile(Path file, List<Part> parts, Manifest manifest) throws IOException {
         this.manifest = manifest;
         byte[] marks = Files.readAllBytes(here(file));
         if (marks.length != PIECES_AT + MAX_PIECES
@@ -58,11 +77,13 @@ public final class ArrivingFile implements AutoCloseable {
             lacking.set(piece, marks[PIECES_AT + piece] == 0);
         }
         presentFlag.buffer().put(0, (byte) 1);
-        data = NativeFile.openWrite(file);
         try {
-            here = NativeFile.openWrite(here(file));
+            for (Part part : parts) {
+                data.put(part.offset(), opened.add(NativeFile.openWrite(part.file())));
+            }
+            here = opened.add(NativeFile.openWrite(here(file)));
         } catch (IOException e) {
-            data.close();
+            opened.closeAfter(e);
             throw e;
         }
     }
@@ -70,6 +91,15 @@ public final class ArrivingFile implements AutoCloseable {
     /** Creates or replaces the file. The first piece and all zero pieces are present on return. */
     public static void create(Path file, Manifest manifest, ChunkReader chunks) throws IOException {
         delete(file);
+        try (NativeFile empty = NativeFile.create(file)) {
+            empty.truncate(manifest.sizeBytes());
+        }
+        create(file, List.of(new Part(0, file, null)), manifest, chunks);
+    }
+
+    /** Creates or replaces the marker file for parts that exist. Internal: not part of the supported API. */
+    public static void create(Path file, List<Part> parts, Manifest manifest, ChunkReader chunks) throws IOException {
+        Files.deleteIfExists(here(file));
         int shift = shift(manifest);
         ByteBuffer marks =
                 ByteBuffer.allocate(PIECES_AT + MAX_PIECES).put(MAGIC).put((byte) shift);
@@ -77,11 +107,8 @@ public final class ArrivingFile implements AutoCloseable {
             marks.put(PIECES_AT + piece, (byte)
                     (extents(manifest, shift, piece).findAny().isEmpty() ? 1 : 0));
         }
-        try (NativeFile empty = NativeFile.create(file)) {
-            empty.truncate(manifest.sizeBytes());
-        }
         Files.write(here(file), marks.array());
-        try (ArrivingFile made = new ArrivingFile(file, manifest)) {
+        try (ArrivingFile made = new ArrivingFile(file, parts, manifest)) {
             made.fill(0, chunks, new NativeBuffer(FastCdc.MAX_CHUNK_BYTES));
         }
     }
@@ -100,6 +127,12 @@ public final class ArrivingFile implements AutoCloseable {
     /** Returns whether a base's memory file, which may be null, is lazily loaded. */
     public static boolean is(Object base) {
         return base != null && base.toString().endsWith(END);
+    }
+
+    /** Returns whether a marker file shows that loading has finished. Internal: not part of the supported API. */
+    public static boolean isComplete(Path here) throws IOException {
+        byte[] marks = Files.readAllBytes(here);
+        return marks.length > WHOLE_AT && marks[WHOLE_AT] != 0;
     }
 
     /** Returns the path of the marker file. */
@@ -146,7 +179,9 @@ public final class ArrivingFile implements AutoCloseable {
         try {
             for (int extent : extents(manifest, shift, piece).toArray()) {
                 chunks.read(manifest.id(extent), manifest.length(extent), scratch.address());
-                data.write(manifest.offset(extent), scratch.address(), manifest.length(extent));
+                Map.Entry<Long, NativeFile> part = data.floorEntry(manifest.offset(extent));
+                part.getValue()
+                        .write(manifest.offset(extent) - part.getKey(), scratch.address(), manifest.length(extent));
             }
         } finally {
             Reference.reachabilityFence(scratch);
@@ -157,20 +192,22 @@ public final class ArrivingFile implements AutoCloseable {
     /** Marks the file as complete and syncs it. */
     void finish() throws IOException {
         here.write(WHOLE_AT, presentFlag.address(), 1);
-        data.sync();
+        for (NativeFile part : data.values()) {
+            part.sync();
+        }
     }
 
     /** Hard-links the file to its final name, which only a complete and durable file may have. */
-    void link(Path whole) throws IOException {
-        if (!Files.exists(whole)) {
-            Files.createLink(whole, data.path());
+    static void link(Part part) throws IOException {
+        try {
+            Files.createLink(part.whole(), part.file());
+        } catch (FileAlreadyExistsException e) {
+            // The file was also fetched as a whole.
         }
     }
 
     @Override
     public void close() throws IOException {
-        try (data) {
-            here.close();
-        }
+        opened.close();
     }
 }

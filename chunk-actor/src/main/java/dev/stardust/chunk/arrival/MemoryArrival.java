@@ -7,6 +7,7 @@ import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.protocol.Causes;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
@@ -24,7 +25,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Loads a VM's saved memory lazily: fills an {@link ArrivingFile} while guests already run on it. One thread fetches
+ * Loads a VM's saved memory or DAX window lazily: fills an {@link ArrivingFile} while guests already run on it. One thread fetches
  * the pieces that guests are waiting for, and another prefetches the rest. Failed fetches are retried until {@link
  * #close}. Thread safe.
  */
@@ -32,6 +33,7 @@ public final class MemoryArrival implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MemoryArrival.class);
     private static final long BATCH_BYTES = 2 << 20;
     private static final long POLL_INTERVAL_NS = TimeUnit.MICROSECONDS.toNanos(300);
+    private static final long QUIET_POLL_NS = TimeUnit.MILLISECONDS.toNanos(50);
     private static final int MAX_AWAITED = 64;
     private static final long RETRY_NS = TimeUnit.SECONDS.toNanos(1);
 
@@ -48,7 +50,8 @@ public final class MemoryArrival implements AutoCloseable {
     }
 
     private final ArrivingFile file;
-    private final Path whole;
+    private final Path name;
+    private final List<ArrivingFile.Part> parts;
     private final ChunkTier source;
     private final Listener listener;
     private final int batch;
@@ -75,14 +78,31 @@ public final class MemoryArrival implements AutoCloseable {
      */
     public MemoryArrival(Path arriving, Path whole, Manifest manifest, ChunkTier source, Listener listener)
             throws IOException {
-        file = new ArrivingFile(arriving, manifest);
-        this.whole = whole;
+        this(arriving, List.of(new ArrivingFile.Part(0, arriving, whole)), manifest, source, Duration.ZERO, listener);
+    }
+
+    /**
+     * Creates a loader for content in several files. Internal: not part of the supported API.
+     *
+     * @param quiet how long no guest must have accessed a new piece before the rest is fetched
+     */
+    public MemoryArrival(
+            Path name,
+            List<ArrivingFile.Part> parts,
+            Manifest manifest,
+            ChunkTier source,
+            Duration quiet,
+            Listener listener)
+            throws IOException {
+        file = new ArrivingFile(name, parts, manifest);
+        this.name = name;
+        this.parts = parts;
         this.source = source;
         this.listener = listener;
         batch = (int) Math.max(1, BATCH_BYTES / file.pieceBytes());
         lacking = file.lacking();
         awaited = new FetchOrder(file.lacking(), 0, System.nanoTime());
-        ahead = new FetchOrder(file.lacking(), 0, System.nanoTime());
+        ahead = new FetchOrder(file.lacking(), quiet.toNanos(), System.nanoTime());
     }
 
     /** Starts the loading threads. */
@@ -149,6 +169,9 @@ public final class MemoryArrival implements AutoCloseable {
         for (WantedPieces reader : readers.values()) {
             int[] pieces = reader.readNew();
             awaited.await(pieces, System.nanoTime());
+            if (pieces.length > 0) {
+                ahead.postponeRest(System.nanoTime());
+            }
             listener.touched(pieces);
         }
         return awaited.takeAwaited(most);
@@ -157,6 +180,10 @@ public final class MemoryArrival implements AutoCloseable {
     private void prefetchLoop(NativeBuffer scratch) {
         while (isLoading()) {
             int[] pieces = nextAhead();
+            if (pieces.length == 0) {
+                LockSupport.parkNanos(QUIET_POLL_NS);
+                continue;
+            }
             while (isLoading() && !tryFill(fetch(pieces), scratch, pieces)) {
                 LockSupport.parkNanos(RETRY_NS);
             }
@@ -210,7 +237,7 @@ public final class MemoryArrival implements AutoCloseable {
         } catch (IOException | RuntimeException e) {
             String why = "cannot fetch part of the saved memory: " + Causes.text(e);
             if (!warned.getAndSet(true)) {
-                LOG.warn("{}: {}", whole, why);
+                LOG.warn("{}: {}", name, why);
             }
             outcome.getAndSet(new CompletableFuture<>()).completeExceptionally(new IOException(why, e));
             return false;
@@ -224,7 +251,7 @@ public final class MemoryArrival implements AutoCloseable {
             linkFinalName();
             outcome.get().complete(null);
         } catch (IOException e) {
-            LOG.info("the saved memory file {} was not completed: {}", whole, e.getMessage());
+            LOG.info("the saved memory file {} was not completed: {}", name, e.getMessage());
             outcome.get().completeExceptionally(e);
         }
         stopped = true;
@@ -233,7 +260,9 @@ public final class MemoryArrival implements AutoCloseable {
     /** Synchronized with {@link #close}: afterwards the temporary name may belong to another file. */
     private synchronized void linkFinalName() throws IOException {
         requireOpen();
-        file.link(whole);
+        for (ArrivingFile.Part part : parts) {
+            ArrivingFile.link(part);
+        }
     }
 
     private void requireOpen() throws IOException {

@@ -12,6 +12,11 @@ public interface DiskCache {
     /** Registers a VM that is about to read a disk. May block while data is loaded. */
     void use(String user, ChunkId root, Manifest manifest);
 
+    /** Registers a VM that maps the start of the disk, which therefore needs no second copy in memory. */
+    default void use(String user, ChunkId root, Manifest manifest, long mappedBytes) {
+        use(user, root, manifest);
+    }
+
     /** Registers a VM that is already running. Never waits for another host. */
     default void resume(String user, ChunkId root) {}
 

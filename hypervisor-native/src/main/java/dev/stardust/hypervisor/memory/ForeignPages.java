@@ -67,6 +67,11 @@ public final class ForeignPages {
         TouchedPages.ofPrivateMapping(Long.toString(pid), address, bytes, into);
     }
 
+    /** Adds the pages that the process has read or written. The kernel also maps some neighbours of such a page. */
+    public void addPresent(DirtyBitmap into) {
+        TouchedPages.present(Long.toString(pid), address, sizeBytes, into);
+    }
+
     /** Copies pages from the other process to the same offsets in the local memory that starts at {@code to}. */
     public void copy(DirtyBitmap pages, long to) {
         pages.forEachRun((first, count) -> move(SYS_PROCESS_VM_READV, first, count, to));

@@ -6,6 +6,7 @@ import dev.stardust.hypervisor.libc.NativeException;
 import dev.stardust.hypervisor.libc.OpenFlags;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.function.LongPredicate;
 
 /**
  * Asks the kernel which pages of a memory mapping may differ from their initial content, without accessing the pages.
@@ -51,6 +52,15 @@ public final class TouchedPages {
      * @param process the id of a process of this user, or "self"
      */
     static void ofPrivateMapping(String process, long address, long sizeBytes, DirtyBitmap into) {
+        scan(process, address, sizeBytes, TouchedPages::isOwn, into);
+    }
+
+    /** Adds the pages of a mapping that are in the page tables of a process. */
+    static void present(String process, long address, long sizeBytes, DirtyBitmap into) {
+        scan(process, address, sizeBytes, entry -> (entry & PRESENT) != 0, into);
+    }
+
+    private static void scan(String process, long address, long sizeBytes, LongPredicate wanted, DirtyBitmap into) {
         ByteBuffer entries =
                 ByteBuffer.allocateDirect(ENTRIES_AT_ONCE * ENTRY_BYTES).order(ByteOrder.LITTLE_ENDIAN);
         int fd = Libc.open("/proc/" + process + "/pagemap", OpenFlags.READ_ONLY);
@@ -60,7 +70,7 @@ public final class TouchedPages {
                 int count = (int) Math.min(ENTRIES_AT_ONCE, pages - page);
                 read(fd, entries, count, (address >>> DirtyBitmap.PAGE_SHIFT) + page);
                 for (int i = 0; i < count; i++) {
-                    if (isOwn(entries.getLong(i * ENTRY_BYTES))) {
+                    if (wanted.test(entries.getLong(i * ENTRY_BYTES))) {
                         into.set(page + i);
                     }
                 }

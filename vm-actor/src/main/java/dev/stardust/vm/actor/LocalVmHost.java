@@ -235,7 +235,8 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                 .thenCompose(known -> care.newerSpec(record))
                 .thenCompose(newer -> blocking.get(() -> {
                     VmRecord next = newer.isPresent() ? changed(record, newer.get()) : record;
-                    next = next.withSpec(BootHardware.assign(next.spec(), care.allowsHotplug()));
+                    next = next.withSpec(
+                            requests.windows().assign(BootHardware.assign(next.spec(), care.allowsHotplug())));
                     discardDetached(next.spec());
                     VmRecord begun = boots.begin(fresh ? BootKey.of(next.spec(), hypervisors) : Optional.empty(), next);
                     disks.prefetch(begun.spec());
@@ -462,6 +463,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                     inUse.add(saved.memory());
                     takeOver(record.name(), () -> memories.resume(saved, folder(record.name())));
                 });
+                takeOver(record.name(), () -> requests.windows().resume(record.spec()));
                 takeOver(record.name(), () -> disks.resume(record.spec(), folder(record.name())));
             }
         }
@@ -509,6 +511,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     @Override
     public void close() {
         starter.close();
+        requests.windows().close();
     }
 
     Optional<RemoteMachine> machine(String vm) {

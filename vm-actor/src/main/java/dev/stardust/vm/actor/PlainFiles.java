@@ -7,6 +7,7 @@ import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.store.FreeSpaceReserve;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.vm.catalog.SavedState;
+import dev.stardust.vm.driver.DaxWindow;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.start.WorkerMove;
 import dev.stardust.vm.worker.FileTree;
@@ -53,6 +54,15 @@ public final class PlainFiles {
             return Optional.of(
                     "some VMs were started by an older Stardust version: migrate them, or run 'stardust restart "
                             + String.join(" ", older) + "'");
+        }
+        boolean lazyLayers = machines.stream()
+                .map(machine -> DaxWindow.readerDirectory(DataLayout.vms(data).resolve(machine.name())))
+                .anyMatch(reader -> Files.exists(ArrivingFile.wanted(reader)));
+        for (Path marks : list(DataLayout.onDisk(data, DataLayout.layerFiles(data)), "*.here")) {
+            if (lazyLayers && !ArrivingFile.isComplete(marks)) {
+                return Optional.of(
+                        "a VM is still loading its image layers: try again when it has finished, or stop it");
+            }
         }
         long bytes = 0;
         for (Path file : memoriesInUse()) {

@@ -371,6 +371,8 @@ public record PackedVm(
         require(hardware.bootMemoryMib() >= LEAST_MIB
                 && hardware.bootMemoryMib() <= MemoryLayout.MOST_MIB - layout.totalHeadroomMib());
         require(vm.memoryMib() <= vm.mappedMib());
+        require(hardware.windowMib() >= 0 && hardware.windowMib() <= hardware.maxWindowMib());
+        require(hardware.windowMib() == 0 || !vm.disks().isEmpty());
         require(layout.addedMib().stream().mapToInt(mib -> mib).sum() < vm.memoryMib());
         require(layout.sockets() <= MOST_CPUS && layout.maxCpus() < MOST_CPUS + layout.sockets());
         require(hardware.bootCpus() >= 1 && hardware.bootCpus() <= layout.maxCpus());

@@ -69,7 +69,12 @@ public final class HostFolders {
 
     /** Starts serving one more directory for a running machine. */
     public void add(Path vm, String tag, FolderMount folder) throws IOException {
-        start(Virtiofsd.find(), vm, tag, folder);
+        add(vm, tag, folder, false);
+    }
+
+    /** Like {@link #add(Path, String, FolderMount)}, for a machine that may have a DAX window. */
+    public void add(Path vm, String tag, FolderMount folder, boolean mapsLayers) throws IOException {
+        start(Virtiofsd.find(), vm, tag, folder, mapsLayers);
     }
 
     /**
@@ -88,7 +93,7 @@ public final class HostFolders {
         try {
             for (FolderMount folder : folders) {
                 String tag = tag(served.size());
-                start(program, vm, tag, folder);
+                start(program, vm, tag, folder, false);
                 served.add(device(tag));
             }
             return served;
@@ -98,7 +103,8 @@ public final class HostFolders {
         }
     }
 
-    private static void start(Virtiofsd program, Path vm, String tag, FolderMount mount) throws IOException {
+    private static void start(Virtiofsd program, Path vm, String tag, FolderMount mount, boolean mapsLayers)
+            throws IOException {
         Path folder = Path.of(mount.folder());
         if (!Files.isDirectory(folder)) {
             throw new IOException(
@@ -119,7 +125,7 @@ public final class HostFolders {
         command.addAll(namespaces(root));
         command.addAll(List.of("sh", "-c", AT_PLACE, "sh"));
         command.addAll(List.of(folder.toString(), place.toString(), mount.readOnly() ? "ro" : "rw"));
-        command.addAll(program.command(place, socket, root));
+        command.addAll(program.command(place, socket, root, mapsLayers));
         Process process = new ProcessBuilder(command)
                 .redirectInput(Path.of("/dev/null").toFile())
                 .redirectErrorStream(true)

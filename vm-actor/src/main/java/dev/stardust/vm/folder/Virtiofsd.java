@@ -68,15 +68,17 @@ record Virtiofsd(Path path, String help) {
      * off, so the guest sees host writes immediately; the newer virtiofsd then disables data caching too.
      *
      * @param root whether it runs as the host's root, which may raise its open file limit
+     * @param mapsLayers whether the guest has a DAX window. Without data caching, it would send buffers in the window,
+     *     which virtiofsd cannot read
      */
-    List<String> command(Path folder, Path socket, boolean root) {
+    List<String> command(Path folder, Path socket, boolean root, boolean mapsLayers) {
         List<String> all = new ArrayList<>(List.of(path.toString(), "--socket-path=" + socket));
         if (!root) {
             all.add("--rlimit-nofile=0");
         }
         if (help.contains("--shared-dir")) {
             all.addAll(List.of("--shared-dir=" + folder, "--sandbox=namespace", "--modcaps=-mknod"));
-            all.addAll(List.of("--cache=never", "--log-level=error"));
+            all.addAll(List.of(mapsLayers ? "--cache=auto" : "--cache=never", "--log-level=error"));
             if (help.contains("--allow-mmap")) {
                 all.add("--allow-mmap");
             }

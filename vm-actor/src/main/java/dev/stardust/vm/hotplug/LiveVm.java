@@ -211,6 +211,7 @@ public final class LiveVm {
     void confine(ResolvedSpec after) throws IOException {
         CreateMachine next = describe(after);
         if (host.mover().isNeeded(describe(spec), next)) {
+            host.requests().windows().complete(spec);
             GuestAgent old = agent();
             host.mover().move(placed(spec), describe(spec), next);
             try {

@@ -96,7 +96,7 @@ record MountChange(LiveVm vm) {
                         .toList());
         vm.inGuest(guest -> guest.prepare(GuestHotplug.Driver.FOLDER));
         stopUnusedServers();
-        new HostFolders().add(vm.directory(), tag, folder);
+        new HostFolders().add(vm.directory(), tag, folder, vm.hardware().windowMib() > 0);
         vm.attach(next, () -> mount(tag, folder), () -> release(tag, folder));
         vm.report("mounted host directory " + folder.folder() + " at " + folder.path());
     }

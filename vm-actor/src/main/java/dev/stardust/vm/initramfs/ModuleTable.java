@@ -55,6 +55,8 @@ record ModuleTable(Map<String, String> files, List<String> lines) {
     /** Loaded if the VM has persistent memory. With the driver first, the kernel does not search for one. */
     private static final List<String> PERSISTENT = List.of("nd_pmem", "nd_e820");
 
+    /** Loaded if the VM has a DAX window, which Linux treats as persistent memory. */
+    private static final List<String> WINDOW = List.of("nd_pmem", "virtio_pmem");
     /** Stay in the guest's memory as files until the host adds a device that needs them. */
     private static final List<String> HOTPLUG =
             List.of("virtio_mem", "virtio_balloon", "virtio_net", "virtiofs", "ext4");
@@ -88,6 +90,11 @@ record ModuleTable(Map<String, String> files, List<String> lines) {
         for (String name : PERSISTENT) {
             if (persistentMemory && kernel.has(name)) {
                 add(kernel, "persistent", name, files, lines);
+            }
+        }
+        for (String name : WINDOW) {
+            if (persistentMemory && kernel.has(name)) {
+                add(kernel, "window", name, files, lines);
             }
         }
         for (String name : HOTPLUG) {

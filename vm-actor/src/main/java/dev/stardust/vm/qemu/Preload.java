@@ -1,6 +1,7 @@
 package dev.stardust.vm.qemu;
 
 import dev.stardust.chunk.arrival.ArrivingFile;
+import dev.stardust.vm.driver.DaxWindow;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -16,6 +17,9 @@ final class Preload {
     /** While this file exists in QEMU's directory, QEMU cannot discard the content of virtio-mem regions. */
     static final String KEEP_REGIONS = "keep-regions";
 
+    /** The path under which QEMU maps the DAX window. No such file exists. */
+    static final String WINDOW_PATH = "/proc/self/stardust-window";
+
     private Preload() {}
 
     /** Returns the path under which QEMU maps the RAM's file from that offset. No such file exists. */
@@ -28,8 +32,9 @@ final class Preload {
      *
      * @param folder the directory for the library
      * @param base the read-only file with a clone's initial RAM, or null
+     * @param window the DAX window, or null
      */
-    static Map<String, String> environment(Path folder, Path base) throws IOException {
+    static Map<String, String> environment(Path folder, Path base, DaxWindow window) throws IOException {
         Path library = folder.resolve(LIBRARY);
         try (InputStream in = Preload.class.getResourceAsStream(LIBRARY)) {
             Files.copy(in, library, StandardCopyOption.REPLACE_EXISTING);
@@ -42,6 +47,16 @@ final class Preload {
         if (ArrivingFile.is(base)) {
             environment.put("STARDUST_HERE", ArrivingFile.here(base).toString());
             environment.put("STARDUST_WANTED", ArrivingFile.wanted(folder).toString());
+        }
+        if (window != null) {
+            environment.put("STARDUST_WINDOW", window.list());
+            environment.put("STARDUST_WINDOW_BYTES", Long.toString(window.sizeBytes()));
+            if (window.loadsLazily()) {
+                environment.put("STARDUST_WINDOW_HERE", window.here());
+                environment.put(
+                        "STARDUST_WINDOW_WANTED",
+                        ArrivingFile.wanted(DaxWindow.readerDirectory(folder)).toString());
+            }
         }
         return environment;
     }

@@ -8,6 +8,7 @@ import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.hypervisor.machine.MachineSpec;
 import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.hypervisor.memory.MemoryLayout;
+import dev.stardust.vm.driver.DaxWindow;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -63,6 +64,7 @@ final class QemuCommand {
         command.consoles();
         command.disks();
         command.others();
+        command.window();
         if (incoming) {
             command.add("-incoming", "defer");
         }
@@ -164,6 +166,19 @@ final class QemuCommand {
                     "-object",
                     "memory-backend-file,id=persistent,mem-path=/proc/self/fd/1,share=on,size=" + block.sizeBytes());
             add("-device", "nvdimm,memdev=persistent,addr=" + block.guestAddress());
+        }
+    }
+
+    /** The window lies above all other memory, and QEMU takes the last maxmem. */
+    private void window() {
+        DaxWindow window = spec.window();
+        if (window != null) {
+            add("-m", maxMemory(window.guestAddress() + window.sizeBytes()));
+            add(
+                    "-object",
+                    "memory-backend-file,id=window,share=on,readonly=on,mem-path=" + Preload.WINDOW_PATH + ",size="
+                            + window.sizeBytes());
+            add("-device", "virtio-pmem-pci,memdev=window,memaddr=" + window.guestAddress());
         }
     }
 

@@ -3,6 +3,7 @@ package dev.stardust.vm.qemu;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.hypervisor.machine.DeviceReport;
 import dev.stardust.hypervisor.metrics.DeviceMetrics;
+import dev.stardust.vm.driver.DaxWindow;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
@@ -34,6 +35,9 @@ final class QemuDevices {
                     part.name(),
                     fault(lines, part.name()),
                     part.drive() == null ? new TreeMap<>() : counters(blocks, part.name())));
+        }
+        if (spec.window() != null) {
+            reports.add(report(DaxWindow.DEVICE, "", new TreeMap<>()));
         }
         return reports;
     }

@@ -171,7 +171,7 @@ final class QemuParts {
     }
 
     private void startShared() throws IOException {
-        qemu.start(memory.path(), true, Preload.environment(spec.folder(), null), resources);
+        qemu.start(memory.path(), true, Preload.environment(spec.folder(), null, spec.window()), resources);
     }
 
     /** Returns the properties that a saved state must match. */
@@ -291,7 +291,7 @@ final class QemuParts {
             Path base = spec.machine().base();
             memory = resources.add(GuestMemory.fromBase(base, memoryLayout()));
             begin(meanwhile, () -> {
-                qemu.start(base.toString(), false, Preload.environment(spec.folder(), base), resources);
+                qemu.start(base.toString(), false, Preload.environment(spec.folder(), base, spec.window()), resources);
                 basePages = new BasePages(base, memory, qemu.process().pid());
                 basePages.configure(spec.reachableBytes(), spec.discardsMemory());
             });

@@ -4,6 +4,7 @@ import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.hypervisor.machine.MachineSpec;
 import dev.stardust.hypervisor.memory.MemoryBlock;
+import dev.stardust.vm.driver.DaxWindow;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
@@ -20,10 +21,17 @@ import java.util.stream.Stream;
  * @param folder the directory for its sockets
  * @param parts its other devices in slot order, except that drives come first
  * @param persistent its persistent memory, which the machine owns once it has been created; null for none
+ * @param window its DAX window, or null
  */
-public record QemuSpec(MachineSpec machine, Path folder, List<QemuPart> parts, MemoryBlock persistent) {
+public record QemuSpec(
+        MachineSpec machine, Path folder, List<QemuPart> parts, MemoryBlock persistent, DaxWindow window) {
     public QemuSpec {
         parts = List.copyOf(parts);
+    }
+
+    /** Creates a spec without a DAX window. */
+    public QemuSpec(MachineSpec machine, Path folder, List<QemuPart> parts, MemoryBlock persistent) {
+        this(machine, folder, parts, persistent, null);
     }
 
     /** Creates a spec without persistent memory. */
@@ -82,7 +90,7 @@ public record QemuSpec(MachineSpec machine, Path folder, List<QemuPart> parts, M
         Map<String, Integer> slots = new HashMap<>(old.slots());
         slots.put(device, slot);
         MachineLayout layout = new MachineLayout(old.maxCpus(), old.cpus(), old.headroomMib(), old.addedMib(), slots);
-        return new QemuSpec(machine.withLayout(layout), folder, parts, persistent);
+        return new QemuSpec(machine.withLayout(layout), folder, parts, persistent, window);
     }
 
     QemuSpec withDisk(MachineSpec.Disk disk) {
@@ -91,12 +99,13 @@ public record QemuSpec(MachineSpec machine, Path folder, List<QemuPart> parts, M
                         Stream.concat(machine.disks().stream(), Stream.of(disk)).toList()),
                 folder,
                 parts,
-                persistent);
+                persistent,
+                window);
     }
 
     QemuSpec withPart(QemuPart part) {
         return new QemuSpec(
-                machine, folder, Stream.concat(parts.stream(), Stream.of(part)).toList(), persistent);
+                machine, folder, Stream.concat(parts.stream(), Stream.of(part)).toList(), persistent, window);
     }
 
     QemuSpec without(String device) {
@@ -107,7 +116,8 @@ public record QemuSpec(MachineSpec machine, Path folder, List<QemuPart> parts, M
                                 .toList()),
                 folder,
                 parts.stream().filter(part -> !part.name().equals(device)).toList(),
-                persistent);
+                persistent,
+                window);
     }
 
     Optional<MachineSpec.Disk> disk(String serial) {

@@ -113,7 +113,8 @@ final class BootFiles {
     /** Boots the kernel of the VM's image. All VMs of the image share these files. */
     private synchronized Boot linux(ResolvedSpec spec, String address) throws IOException {
         Path kernel = linuxFiles.kernel(spec.linux(), spec.hasSecureBoot());
-        Path initrd = linuxFiles.initrd(spec.linux(), spec.extras().persistentMemory() != null, spec.hasSecureBoot());
+        boolean needsPmem = spec.extras().persistentMemory() != null || DaxWindows.sizeBytes(spec) > 0;
+        Path initrd = linuxFiles.initrd(spec.linux(), needsPmem, spec.hasSecureBoot());
         if (inMemory) {
             inUse.put(spec.name(), List.of(kernel, initrd));
             linuxFiles.evict(

@@ -49,15 +49,21 @@ public final class BootSets implements DiskCache {
 
     @Override
     public void use(String user, ChunkId root, Manifest manifest) {
+        use(user, root, manifest, 0);
+    }
+
+    @Override
+    public void use(String user, ChunkId root, Manifest manifest, long mappedBytes) {
         Optional<ChunkId> list = lists.listOf(root);
         if (list.isEmpty() || memory.limitBytes() == 0) {
             return;
         }
         try {
             fetch(List.of(list.get()));
-            List<ChunkId> absent = pin(user, root, lists.bootSet(manifest, list.get())).stream()
-                    .filter(id -> !memory.has(id))
-                    .toList();
+            List<ChunkId> bootSet = lists.bootSet(manifest, list.get(), mappedBytes);
+            pin(user, root, bootSet);
+            List<ChunkId> absent =
+                    bootSet.stream().filter(id -> !memory.has(id)).toList();
             if (fetch(absent)) {
                 maps.refresh(root);
             }
@@ -101,13 +107,12 @@ public final class BootSets implements DiskCache {
         return false;
     }
 
-    private synchronized List<ChunkId> pin(String user, ChunkId root, List<ChunkId> bootSet) {
+    private synchronized void pin(String user, ChunkId root, List<ChunkId> bootSet) {
         Pinned disk = pinned.computeIfAbsent(root, id -> {
             bootSet.forEach(memory::pin);
             return new Pinned(bootSet, new HashSet<>());
         });
         disk.users().add(user);
-        return disk.chunks();
     }
 
     @Override

@@ -79,6 +79,10 @@ public final class HostDisks {
         return layerFiles;
     }
 
+    PrefetchLists prefetchLists() {
+        return prefetchLists;
+    }
+
     /** Returns the host's named volumes. */
     public HostVolumes volumes() {
         return volumes;
@@ -132,7 +136,7 @@ public final class HostDisks {
             if (StartSource.of(spec).isColdBoot()) {
                 rebase(spec, folder, disks.size());
             }
-            disks.add(disk(spec.name(), folder, serial(disks.size()), disk));
+            disks.add(disk(spec.name(), folder, serial(disks.size()), disk, mappedBytes(spec, disk)));
         }
         for (VolumeMount volume : spec.extras().volumes()) {
             disks.add(volumes.disk(volume));
@@ -158,7 +162,7 @@ public final class HostDisks {
     public void prepareDisk(ResolvedSpec spec, int index) throws IOException {
         Path folder = directories.of(spec.name());
         rebase(spec, folder, index);
-        disk(spec.name(), folder, serial(index), spec.disks().get(index));
+        disk(spec.name(), folder, serial(index), spec.disks().get(index), 0);
     }
 
     /** Deletes the files of a disk that no machine has open. */
@@ -229,7 +233,7 @@ public final class HostDisks {
     /** Writes the extent map of the disc in a VM's CD drive. */
     Path disc(String vm, Path folder, String manifest) throws IOException {
         ManifestFiles.fetch(chunks, ChunkId.ofHex(manifest)); // The CD drive does not support lazy loading.
-        return Path.of(disk(vm, folder, "cd", new ResolvedSpec.Disk(manifest, true, DiskLimit.NONE))
+        return Path.of(disk(vm, folder, "cd", new ResolvedSpec.Disk(manifest, true, DiskLimit.NONE), 0)
                 .extents());
     }
 
@@ -250,13 +254,18 @@ public final class HostDisks {
         return DiskLayers.of(extents, delta);
     }
 
-    private DiskFiles disk(String vm, Path folder, String serial, ResolvedSpec.Disk disk) throws IOException {
+    private static long mappedBytes(ResolvedSpec spec, ResolvedSpec.Disk disk) {
+        return disk.equals(spec.disks().get(0)) ? DaxWindows.sizeBytes(spec) : 0;
+    }
+
+    private DiskFiles disk(String vm, Path folder, String serial, ResolvedSpec.Disk disk, long mappedBytes)
+            throws IOException {
         ChunkId began = ChunkId.ofHex(disk.manifest());
         DiskLayers layers = visibleLayers(folder, serial, disk);
         ChunkId root = root(layers, layers.ground(), began);
-        shared.use(vm, root, writeExtentMap(layers.extents(layers.ground()), root));
+        shared.use(vm, root, writeExtentMap(layers.extents(layers.ground()), root), mappedBytes);
         if (!root.equals(began) && prefetchLists.listOf(root).isEmpty()) {
-            shared.use(vm, began, ManifestStore.read(began, chunks)); // A snapshot has rebased the disk.
+            shared.use(vm, began, ManifestStore.read(began, chunks), mappedBytes); // A snapshot has rebased the disk.
         }
         prefetchLists.starts(root);
         Optional<Path> overlay = OverlayFiles.active(layers).map(OverlayFiles::extents);
@@ -324,7 +333,7 @@ public final class HostDisks {
         resumeFetching(spec, folder);
         for (ResolvedSpec.Disk disk : spec.disks()) {
             ChunkId root = ChunkId.ofHex(disk.manifest());
-            shared.use(spec.name(), root, ManifestStore.read(root, chunks));
+            shared.use(spec.name(), root, ManifestStore.read(root, chunks), mappedBytes(spec, disk));
         }
     }
 

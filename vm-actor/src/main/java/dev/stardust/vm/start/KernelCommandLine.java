@@ -59,6 +59,9 @@ public final class KernelCommandLine {
                 add(words, "stardust.volumes", "");
             }
         }
+        if (DaxWindows.sizeBytes(spec) > 0) {
+            add(words, "stardust.dax", "");
+        }
         if (spec.extras().persistentMemory() != null) {
             add(words, PersistentDevice.of(spec).kernelArguments(), "");
         }

@@ -33,7 +33,7 @@ public final class LazyMemoryLoader implements AutoCloseable {
      * Each lazily loading VM needs its own worker. Beyond this number, VMs start sooner if they wait for the whole
      * memory.
      */
-    private static final int MAX_READERS = 4;
+    static final int MAX_READERS = 4;
 
     /** A VM that has its own worker anyway benefits from lazy loading at a size that is smaller by this factor. */
     private static final int ALONE_DIVISOR = 8;
@@ -61,6 +61,11 @@ public final class LazyMemoryLoader implements AutoCloseable {
     /** Returns a loader that never loads lazily. */
     public static LazyMemoryLoader none(ChunkTier chunks) {
         return new LazyMemoryLoader(chunks, null, null, Long.MAX_VALUE);
+    }
+
+    /** Returns whether the host and its settings allow lazy loading. */
+    boolean isEnabled() {
+        return leastBytes != Long.MAX_VALUE && ArrivingRam.isPossible();
     }
 
     static Path arriving(Path whole) {

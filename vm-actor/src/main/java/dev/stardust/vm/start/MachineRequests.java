@@ -8,6 +8,7 @@ import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.device.DeviceKind;
 import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.device.DeviceSite;
+import dev.stardust.vm.driver.DaxWindow;
 import dev.stardust.vm.driver.Driver;
 import dev.stardust.vm.folder.HostFolders;
 import dev.stardust.vm.layout.DataLayout;
@@ -42,6 +43,7 @@ public final class MachineRequests {
     private final Path persistentMemories;
     private final SavedMemories memories;
     private final HostDisks disks;
+    private final DaxWindows windows;
     private final VmNetworks networks;
     private final HostFolders folders = new HostFolders();
     private final HypervisorChoice hypervisors;
@@ -72,6 +74,7 @@ public final class MachineRequests {
         this.memories = memories;
         this.persistentMemories = DataLayout.memories(data);
         this.disks = disks;
+        this.windows = new DaxWindows(disks, chunks, memories.loader(), workers);
         this.networks = networks;
         this.hypervisors = hypervisors;
         this.workers = workers;
@@ -86,6 +89,7 @@ public final class MachineRequests {
         logBegins.put(vm.name(), Files.exists(log) ? Files.size(log) : 0L);
         if (workers.machine(vm.name()).isEmpty()) {
             memories.release(folder);
+            windows.release(vm.name());
             removeSockets(folder);
         }
         networks.retain(spec);
@@ -104,6 +108,7 @@ public final class MachineRequests {
                     source.isColdBoot() ? bootFiles.prepare(spec, folder, address) : null,
                     memoryFile(source, loading, folder, isAlone(devices, spec)),
                     disks.prepare(spec, folder),
+                    windows.prepare(spec, loading == Loading.LAZY || !(source instanceof StartSource.Restore)),
                     devices,
                     source instanceof StartSource.IncomingMigration migration ? migration.tag() : "");
         } catch (IOException | RuntimeException e) {
@@ -114,11 +119,11 @@ public final class MachineRequests {
 
     /** Describes the hardware of a VM whose files and networks exist, without changing them. */
     public CreateMachine describe(PlacedVm vm) throws IOException {
-        return request(vm, null, null, disks.describe(vm.spec()), devices(vm.spec()), "");
+        return request(vm, null, null, disks.describe(vm.spec()), windows.describe(vm.spec()), devices(vm.spec()), "");
     }
 
     private CreateMachine request(
-            PlacedVm vm, Boot boot, String base, List<DiskFiles> files, Devices devices, String tag) {
+            PlacedVm vm, Boot boot, String base, List<DiskFiles> files, DaxWindow window, Devices devices, String tag) {
         ResolvedSpec spec = vm.spec();
         Hardware hardware = spec.extras().hardware();
         ResolvedSpec atBoot = hardware == null ? spec : spec.sized(hardware.bootCpus(), hardware.bootMemoryMib());
@@ -135,7 +140,8 @@ public final class MachineRequests {
                 hypervisors.accelerator(spec),
                 tag,
                 persistentBlock(spec),
-                hardware == null ? null : hardware.layout());
+                hardware == null ? null : hardware.layout(),
+                window);
     }
 
     private PersistentBlock persistentBlock(ResolvedSpec spec) {
@@ -225,6 +231,10 @@ public final class MachineRequests {
         return create.arrives() || isAlone(create.devices(), spec);
     }
 
+    public DaxWindows windows() {
+        return windows;
+    }
+
     BootFiles bootFiles() {
         return bootFiles;
     }
@@ -238,6 +248,7 @@ public final class MachineRequests {
     public void forget(String vm) throws IOException {
         stopHostDirectories(vm);
         bootFiles.release(vm);
+        windows.release(vm);
         logBegins.remove(vm);
         FileTree.delete(persistentMemories.resolve(vm));
     }

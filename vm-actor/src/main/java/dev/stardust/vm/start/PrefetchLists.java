@@ -151,11 +151,21 @@ public final class PrefetchLists {
 
     /** Returns the boot set of a disk: the chunks of its first reads. Blocks. */
     public List<ChunkId> bootSet(Manifest manifest, ChunkId list) throws IOException {
-        return ExtentLists.chunks(manifest, IntStream.of(extents(list)));
+        return bootSet(manifest, list, 0);
+    }
+
+    /** Returns the part of the boot set from an offset on. Blocks. */
+    List<ChunkId> bootSet(Manifest manifest, ChunkId list, long offset) throws IOException {
+        int first = manifest.firstEndingAfter(offset);
+        return ExtentLists.chunks(manifest, IntStream.of(extents(list)).filter(extent -> extent >= first));
     }
 
     private int[] extents(ChunkId list) throws IOException {
         return ExtentLists.decode(ring.get().fetch(list));
+    }
+
+    boolean isRecording(ChunkId root) {
+        return watched.containsKey(root);
     }
 
     /** Records that VMs have read these extents of a disk. Does not block. */

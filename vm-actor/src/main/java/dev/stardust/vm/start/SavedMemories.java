@@ -51,6 +51,10 @@ public final class SavedMemories {
         this.lazy = lazy;
     }
 
+    LazyMemoryLoader loader() {
+        return lazy;
+    }
+
     /** Returns the path of the saved memory's file, which may not exist. */
     public Path file(SavedState saved) {
         return folder.resolve(saved.memory() + SUFFIX);

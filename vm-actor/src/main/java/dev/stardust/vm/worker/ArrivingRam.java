@@ -6,14 +6,17 @@ import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.PackedLibrary;
 import dev.stardust.hypervisor.memory.Arrival;
 import dev.stardust.hypervisor.memory.GuestMemory;
+import dev.stardust.hypervisor.memory.SharedWindow;
+import dev.stardust.vm.driver.DaxWindow;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.function.ToLongFunction;
 
 /**
- * Lazy loading of guest RAM for a KVM VM whose base file is still being fetched. Runs in the worker and wraps the
+ * Lazy loading of the RAM or DAX window of a KVM VM whose files are still being fetched. Runs in the worker and wraps the
  * userfaultfd handler in {@code src/memory/arrive.c}.
  */
 public final class ArrivingRam implements Arrival {
@@ -28,6 +31,8 @@ public final class ArrivingRam implements Arrival {
     public interface Library {
         long arrival_begin(long ram, long bytes, byte[] base, byte[] here, byte[] wanted, int once);
 
+        long arrival_begin_window(long memory, long bytes, byte[] list, byte[] here, byte[] wanted, int once);
+
         int arrival_is_whole(long arrival);
 
         void arrival_end(long arrival);
@@ -38,16 +43,27 @@ public final class ArrivingRam implements Arrival {
 
     /** @param once whether the process then gives up the right to create another userfaultfd */
     ArrivingRam(GuestMemory memory, Path base, Path folder, boolean once) throws IOException {
-        library = PackedLibrary.load(
-                Library.class,
-                LIBRARY,
-                loaded -> arrival = loaded.arrival_begin(
-                        memory.address(),
-                        memory.sizeBytes(),
-                        text(base),
-                        text(ArrivingFile.here(base)),
-                        text(ArrivingFile.wanted(folder)),
-                        once ? 1 : 0));
+        this(loaded -> loaded.arrival_begin(
+                memory.address(),
+                memory.sizeBytes(),
+                text(base),
+                text(ArrivingFile.here(base)),
+                text(ArrivingFile.wanted(folder)),
+                once ? 1 : 0));
+    }
+
+    ArrivingRam(SharedWindow memory, DaxWindow files, Path folder, boolean once) throws IOException {
+        this(loaded -> loaded.arrival_begin_window(
+                memory.region().address(),
+                files.sizeBytes(),
+                text(files.list()),
+                text(files.here()),
+                text(ArrivingFile.wanted(DaxWindow.readerDirectory(folder))),
+                once ? 1 : 0));
+    }
+
+    private ArrivingRam(ToLongFunction<Library> begin) throws IOException {
+        library = PackedLibrary.load(Library.class, LIBRARY, loaded -> arrival = begin.applyAsLong(loaded));
         if (arrival == 0) {
             throw new IOException("cannot load the VM's memory lazily (" + Errno.text(Libc.errno())
                     + "): start the node with --lazy-from-mib off");
@@ -65,8 +81,8 @@ public final class ArrivingRam implements Arrival {
         }
     }
 
-    private static byte[] text(Path path) {
-        return (path + "\0").getBytes(StandardCharsets.UTF_8);
+    private static byte[] text(Object value) {
+        return (value + "\0").getBytes(StandardCharsets.UTF_8);
     }
 
     @Override

@@ -6,6 +6,7 @@ import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.hypervisor.machine.MachineSpec;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
+import dev.stardust.vm.driver.DaxWindow;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
@@ -29,6 +30,7 @@ import java.util.stream.IntStream;
  * @param persistent its persistent memory, or null
  * @param layout its hotplug state, or null. {@code memoryMib} and {@code cpus} are the values at boot, and a disk
  *     without a slot is opened but not attached
+ * @param window its DAX window, or null
  */
 public record CreateMachine(
         String vm,
@@ -43,7 +45,8 @@ public record CreateMachine(
         Accelerator qemu,
         String tag,
         @JsonInclude(JsonInclude.Include.NON_NULL) PersistentBlock persistent,
-        @JsonInclude(JsonInclude.Include.NON_NULL) MachineLayout layout) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) MachineLayout layout,
+        @JsonInclude(JsonInclude.Include.NON_NULL) DaxWindow window) {
     /** The name of the console socket, in the same directory as the serial log. */
     public static final String CONSOLE = "console.sock";
 
@@ -60,6 +63,24 @@ public record CreateMachine(
         disks = disks == null ? List.of() : List.copyOf(disks);
         devices = devices == null ? Devices.NONE : devices;
         tag = checkedTag(tag);
+    }
+
+    /** Creates a request without a DAX window. */
+    public CreateMachine(
+            String vm,
+            long epoch,
+            int memoryMib,
+            Cpus cpus,
+            Boot boot,
+            String base,
+            String serialLog,
+            List<DiskFiles> disks,
+            Devices devices,
+            Accelerator qemu,
+            String tag,
+            PersistentBlock persistent,
+            MachineLayout layout) {
+        this(vm, epoch, memoryMib, cpus, boot, base, serialLog, disks, devices, qemu, tag, persistent, layout, null);
     }
 
     /** Creates a request with fixed hardware. */
@@ -125,7 +146,8 @@ public record CreateMachine(
                 qemu,
                 tag,
                 persistent,
-                layout);
+                layout,
+                window);
     }
 
     static String checkedTag(String tag) {
@@ -184,12 +206,13 @@ public record CreateMachine(
                 qemu,
                 tag,
                 persistent,
-                newLayout);
+                newLayout,
+                window);
     }
 
-    /** Whether the base is loaded lazily, which requires a dedicated worker. */
+    /** Whether the base or the DAX window is loaded lazily, which requires a dedicated worker. */
     public boolean arrives() {
-        return ArrivingFile.is(base);
+        return ArrivingFile.is(base) || (window != null && window.loadsLazily());
     }
 
     /** Returns the VM's directory, which holds its sockets. */

@@ -1,17 +1,23 @@
 package dev.stardust.vm.worker;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chunk.arrival.ArrivingFile;
+import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.libc.OpenFlags;
 import dev.stardust.hypervisor.machine.DevicePart;
 import dev.stardust.hypervisor.machine.KvmMachine;
 import dev.stardust.hypervisor.machine.MachineListener;
 import dev.stardust.hypervisor.machine.ReadyCores;
 import dev.stardust.hypervisor.machine.Resources;
+import dev.stardust.hypervisor.memory.SharedWindow;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.hypervisor.virtio.net.NetDevice;
+import dev.stardust.hypervisor.virtio.pmem.PmemDevice;
 import dev.stardust.vm.device.DeviceKind;
 import dev.stardust.vm.device.Nic;
 import dev.stardust.vm.device.SharedFolder;
 import dev.stardust.vm.disk.DiskOpener;
+import dev.stardust.vm.driver.DaxWindow;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -32,7 +38,7 @@ final class KvmMachineFactory implements MachineFactory, DeviceMaker<DevicePart>
         if (spec.persistent() != null) {
             addMemory((KvmMachine) built.machine(), spec.persistent());
         }
-        if (spec.arrives()) {
+        if (ArrivingFile.is(spec.base())) {
             awaitPages((KvmMachine) built.machine(), spec);
         }
         return built;
@@ -44,6 +50,9 @@ final class KvmMachineFactory implements MachineFactory, DeviceMaker<DevicePart>
             MachineParts parts = new MachineParts(spec, opener, events, opened);
             List<BlockBackend> disks = parts.disks();
             List<DevicePart> devices = create(parts, name -> true);
+            if (spec.window() != null) {
+                devices.add(window(spec, opened));
+            }
             for (DevicePart part : devices) {
                 if (expectsNewIdentity(spec) && part.device() instanceof NetDevice network) {
                     network.expectCopy();
@@ -56,6 +65,30 @@ final class KvmMachineFactory implements MachineFactory, DeviceMaker<DevicePart>
             opened.closeAfter(e);
             throw e;
         }
+    }
+
+    private static DevicePart window(CreateMachine spec, Resources opened) throws IOException {
+        DaxWindow files = spec.window();
+        SharedWindow window = opened.add(new SharedWindow(files.guestAddress(), files.sizeBytes()));
+        if (files.loadsLazily()) {
+            // Lazily loaded RAM is set up later, and still needs userfaultfd.
+            window.loadLazily(
+                    new ArrivingRam(window, files, spec.folder(), isConfined() && !ArrivingFile.is(spec.base())));
+        } else {
+            for (DaxWindow.Part part : files.parts()) {
+                int fd = Libc.open(part.file(), OpenFlags.READ_ONLY);
+                try {
+                    window.map(part.offset(), part.sizeBytes(), fd, 0);
+                } finally {
+                    Libc.C.close(fd);
+                }
+            }
+        }
+        return new DevicePart(DaxWindow.DEVICE, new PmemDevice(window));
+    }
+
+    private static boolean isConfined() {
+        return System.getProperty(WorkerRuntime.CONFINED) != null;
     }
 
     private static void addMemory(KvmMachine machine, PersistentBlock block) {
@@ -71,10 +104,9 @@ final class KvmMachineFactory implements MachineFactory, DeviceMaker<DevicePart>
     }
 
     private static void awaitPages(KvmMachine machine, CreateMachine spec) throws IOException {
-        boolean confined = System.getProperty(WorkerRuntime.CONFINED) != null;
         try {
             machine.memory()
-                    .arrivesBy(new ArrivingRam(machine.memory(), Path.of(spec.base()), spec.folder(), confined));
+                    .arrivesBy(new ArrivingRam(machine.memory(), Path.of(spec.base()), spec.folder(), isConfined()));
         } catch (IOException e) {
             machine.destroy().toCompletableFuture().join();
             throw e;

@@ -53,7 +53,8 @@ final class QemuMachineFactory implements MachineFactory, DeviceMaker<QemuPart> 
                     create(parts, name -> true),
                     spec.persistent() == null
                             ? null
-                            : opened.add(spec.persistent().create()));
+                            : opened.add(spec.persistent().create()),
+                    spec.window());
             QemuMachine machine = QemuMachine.create(whole, spec.backends(disks, true), listener, host);
             return BuiltMachine.of(machine, disks, new HardwareChanger<>(machine::hotplug, this, opener));
         } catch (IOException | RuntimeException e) {

@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 
 /**
  * Builds the Landlock file access rules for workers and their QEMU processes. A worker may read the JVM's files and the
- * node's chunks and bases. It may write to its own directory, the Aeron directory and VM directories. A dedicated
+ * node's chunks, bases and layer files. It may write to its own directory, the Aeron directory and VM directories. A dedicated
  * worker gets only its VM's directory. A shared worker gets all of them, because its VMs are unknown when it starts.
  */
 final class WorkerFiles {
@@ -74,7 +74,16 @@ final class WorkerFiles {
             files.read(Path.of(vm.base()));
         }
         if (vm.arrives()) {
-            files.read(ArrivingFile.here(Path.of(vm.base()))).device(ArrivingRam.DEVICE);
+            files.device(ArrivingRam.DEVICE);
+        }
+        if (ArrivingFile.is(vm.base())) {
+            files.read(ArrivingFile.here(Path.of(vm.base())));
+        }
+        if (vm.window() != null) {
+            vm.window().parts().forEach(part -> files.read(Path.of(part.file())));
+            if (vm.window().loadsLazily()) {
+                files.read(Path.of(vm.window().here()));
+            }
         }
         if (vm.boot() != null) {
             files.read(Path.of(vm.boot().kernel()));

@@ -45,7 +45,7 @@ class CloneBalloonTest {
 
     private static String discard(int fill, int pagesAtOnce) throws Exception {
         ProcessBuilder builder = new ProcessBuilder(dir.resolve("discard").toString(), "" + fill, "" + pagesAtOnce);
-        builder.environment().putAll(Preload.environment(dir, base));
+        builder.environment().putAll(Preload.environment(dir, base, null));
         String pages = output(builder);
         assertArrayEquals(CONTENT, Files.readAllBytes(base), "the base has changed");
         return pages;

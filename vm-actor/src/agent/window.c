@@ -1,0 +1,59 @@
+#define _GNU_SOURCE
+#include "window.h"
+
+#include "cmdline.h"
+#include "modules.h"
+#include "persistent/persistent.h"
+#include "sysfs.h"
+
+#include <fcntl.h>
+#include <glob.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+#include <unistd.h>
+
+#define BUS "/sys/bus/virtio/drivers/virtio_pmem/virtio*/ndbus*"
+
+enum { PATH_BYTES = 256 };
+
+static bool find(const char *pattern, char *path) {
+    glob_t found = {0};
+    bool any = glob(pattern, 0, NULL, &found) == 0;
+    if (any) {
+        snprintf(path, PATH_BYTES, "%s", found.gl_pathv[0]);
+    }
+    globfree(&found);
+    return any;
+}
+
+/* The host drops writes. With this flag, a program gets an error instead. */
+static bool make_read_only(const char *device) {
+    int fd = open(device, O_RDONLY | O_CLOEXEC);
+    bool done = ioctl(fd, BLKROSET, &(int){1}) == 0;
+    close(fd);
+    return done;
+}
+
+bool window_find(char *path, size_t length) {
+    char found[PATH_BYTES];
+    if (cmdline_word("stardust.dax") == NULL) {
+        return false;
+    }
+    if (persistent_is_wanted()) {
+        modules_for("persistent"); /* Persistent memory must become pmem0. */
+    }
+    modules_for("window");
+    if (!find(BUS, found)) {
+        return false;
+    }
+    sysfs_read("%s/wait_probe", found);
+    if (!find(BUS "/region*/namespace*/block/pmem*", found) || strcmp(sysfs_read("%s/queue/dax", found), "1") != 0) {
+        return false;
+    }
+    /* QEMU does not save the device's queue, so a flush request would hang after a restore. */
+    sysfs_write("write through", "%s/queue/write_cache", found);
+    snprintf(path, length, "/dev%s", strrchr(found, '/'));
+    return make_read_only(path);
+}

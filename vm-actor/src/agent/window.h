@@ -1,0 +1,11 @@
+/* Finds the DAX window: a read-only virtio-pmem device that shows the layers at the same offsets as the root disk. */
+#ifndef STARDUST_WINDOW_H
+#define STARDUST_WINDOW_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/* Loads the drivers and returns the device's path. Returns false if the VM has no window, or the kernel cannot map it. */
+bool window_find(char *path, size_t length);
+
+#endif

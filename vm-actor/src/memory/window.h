@@ -1,0 +1,16 @@
+/* Composes a DAX window from the files of image layers. */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct window;
+
+/* Opens the files of a list with one line "OFFSET BYTES PATH" for each, in ascending order. Returns NULL and sets errno on failure. */
+struct window *window_open(const char *list);
+
+/* Maps a range of the window that starts at `memory`, read-only. Gaps read as zeros. */
+bool window_map(const struct window *window, char *memory, size_t from, size_t to);
+
+/* Closes the files. Their mappings stay. */
+void window_close(struct window *window);
