@@ -4,10 +4,9 @@ import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Compare;
 import dev.stardust.scheduler.actor.DeploymentPlan.Step;
 import dev.stardust.scheduler.actor.DeploymentSteps.HostRequest;
+import dev.stardust.scheduler.actor.RolloutWriter.HandedOver;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.Reconfigure;
@@ -16,16 +15,13 @@ import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostState;
-import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResizeEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -56,22 +52,10 @@ final class RolloutExecutor {
     private static final Duration REMOVE_TIMEOUT = Duration.ofSeconds(20);
     private static final Duration WATCH_EVERY = Duration.ofMillis(300);
 
-    /**
-     * Signals that this node cannot continue the rollout. The rollout stays in the cluster state, and the leader
-     * resumes it.
-     */
-    private static final class HandedOver extends RuntimeException {
-        private static final long serialVersionUID = 1L;
-
-        HandedOver(Throwable cause) {
-            super("the deploy was interrupted on this node; the leader will resume it", cause);
-        }
-    }
-
     private final Catalog catalog;
     private final HostDesk hosts;
     private final Rollout rollout;
-    private final OptionalLong term;
+    private final RolloutWriter writer;
     private final Consumer<Scheduler.Progress> progress;
     private final DeploymentSteps steps;
     private final Duration startTimeout;
@@ -86,7 +70,7 @@ final class RolloutExecutor {
         this.catalog = catalog;
         this.hosts = hosts;
         this.rollout = rollout;
-        this.term = catalog.leaderTerm();
+        this.writer = new RolloutWriter(catalog, rollout);
         this.progress = progress;
         this.steps = new DeploymentSteps(rollout.steps(), rollout.update());
         this.startTimeout = START_TIMEOUT
@@ -142,35 +126,8 @@ final class RolloutExecutor {
 
     private void abandon(Throwable failure) {
         LOG.info("stopped deploying {} on this node: {}", rollout.deployment(), Causes.text(failure));
-        completion.completeExceptionally(rollout.isCancelled(catalog.now()) ? cancelled() : new HandedOver(failure));
-    }
-
-    private ClusterException cancelled() {
-        return new ClusterException(
-                ErrorCode.CONFLICT, "deployment " + rollout.deployment() + " was removed during the deploy");
-    }
-
-    /** Throws if this node has lost the leadership or the rollout was cancelled. */
-    private Picture requireOwnership(Picture picture) {
-        if (rollout.isStored() && (term.isEmpty() || !term.equals(catalog.leaderTerm()))) {
-            throw new HandedOver(null);
-        }
-        if (rollout.isCancelled(picture)) {
-            throw cancelled();
-        }
-        return picture;
-    }
-
-    private CompletionStage<Void> write(String what, Function<Picture, Change<Void>> decide) {
-        return catalog.change(what, picture -> {
-            Change<Void> change = decide.apply(requireOwnership(picture));
-            List<Compare> when = new ArrayList<>(change.when());
-            if (rollout.isStored()) {
-                when.add(new Compare.InTerm(term.orElseThrow()));
-                when.add(picture.unchanged(Kind.ROLLOUTS, rollout.deployment()));
-            }
-            return new Change<>(when, change.then(), null);
-        });
+        completion.completeExceptionally(
+                rollout.isCancelled(catalog.now()) ? writer.cancelled() : new HandedOver(failure));
     }
 
     private synchronized void advance(List<HostRequest> orders) {
@@ -180,7 +137,7 @@ final class RolloutExecutor {
         if (steps.reverting() && !rollbackStored) {
             rollbackStored = true;
             String why = steps.firstFailure();
-            after(write("starting a rollback", picture -> rollout.beginRollback(why)), () -> advance(orders));
+            after(writer.write("starting a rollback", picture -> rollout.beginRollback(why)), () -> advance(orders));
             return;
         }
         if (steps.undoing()) {
@@ -200,10 +157,10 @@ final class RolloutExecutor {
     private CompletionStage<Void> finish() {
         if (steps.halted()) {
             String why = steps.firstFailure();
-            return write("halting an update", picture -> rollout.halt(picture, why));
+            return writer.write("halting an update", picture -> rollout.halt(picture, why));
         }
         return rollout.isStored()
-                ? write("finishing a deploy", rollout::finish)
+                ? writer.write("finishing a deploy", rollout::finish)
                 : CompletableFuture.completedStage(null);
     }
 
@@ -260,13 +217,13 @@ final class RolloutExecutor {
     private CompletionStage<VmReply> healthy(Step step, int earlierRestarts) {
         return watch(step, new HealthGate(rollout.update(), step.entry().spec(), nowMs(), earlierRestarts))
                 .thenCompose(reply -> reply.ok()
-                        ? write("recording a healthy VM", picture -> rollout.markHealthy(picture, step))
+                        ? writer.write("recording a healthy VM", picture -> rollout.markHealthy(picture, step))
                                 .thenApply(done -> reply)
                         : CompletableFuture.completedStage(reply));
     }
 
     private CompletionStage<VmReply> watch(Step step, HealthGate gate) {
-        requireOwnership(catalog.now());
+        writer.requireOwnership(catalog.now());
         return fetchStatus(step).thenCompose(view -> gate.observe(view.orElse(null), nowMs())
                 .map(CompletableFuture::completedStage)
                 .orElseGet(() -> Hosts.later(WATCH_EVERY, () -> watch(step, gate))));
@@ -306,11 +263,12 @@ final class RolloutExecutor {
     }
 
     private CompletionStage<Void> applyEntry(Step step) {
-        return write("updating VM " + step.vm(), picture -> rollout.applyEntry(picture, step));
+        return writer.write("updating VM " + step.vm(), picture -> rollout.applyEntry(picture, step));
     }
 
     private CompletionStage<Void> revertEntry(Step step) {
-        return write("rolling back a change", picture -> rollout.revertEntry(picture, step, sent.contains(step.vm())));
+        return writer.write(
+                "rolling back a change", picture -> rollout.revertEntry(picture, step, sent.contains(step.vm())));
     }
 
     /** Makes a VM run as its entry in the cluster state specifies. Follows the VM to another host if it fails over. */
@@ -398,7 +356,7 @@ final class RolloutExecutor {
                 partlyApplied = true;
                 String message = ResizeExecutor.progressOf(result)
                         + "\nto apply the rest with a restart, run 'stardust stop " + step.vm() + "' and deploy again";
-                return write(
+                return writer.write(
                                 "recording the size of VM " + step.vm(),
                                 picture -> rollout.keepResources(picture, step, result.actual()))
                         .thenApply(written -> VmReply.failed(step.vm(), ErrorCode.REFUSED, message));
@@ -431,7 +389,7 @@ final class RolloutExecutor {
          * fails unless it is part of the rollback.
          */
         private CompletionStage<VmReply> notResized(VmReply failed) {
-            CompletionStage<Void> kept = write(
+            CompletionStage<Void> kept = writer.write(
                     "recording the disks of VM " + step.vm(),
                     picture -> rollout.keepDisks(picture, step, failed.disks()));
             if (!back
@@ -474,7 +432,7 @@ final class RolloutExecutor {
 
         private CompletionStage<VmReply> confirmed(Picture asked, VmReply reply) {
             return asked.vms().get(step.vm()).awaitsHost()
-                    ? write("confirming a change", picture -> rollout.confirm(picture, step))
+                    ? writer.write("confirming a change", picture -> rollout.confirm(picture, step))
                             .thenApply(done -> reply)
                     : CompletableFuture.completedStage(reply);
         }
@@ -530,7 +488,7 @@ final class RolloutExecutor {
      * host stopped.
      */
     private CompletionStage<VmReply> withPlacement(Step step, Function<Picture, CompletionStage<VmReply>> then) {
-        return catalog.current().thenApply(this::requireOwnership).thenCompose(picture -> {
+        return catalog.current().thenApply(writer::requireOwnership).thenCompose(picture -> {
             Placement place = picture.placements().get(step.vm());
             if (place == null || step.in(picture).isEmpty()) {
                 return done(step);
@@ -570,11 +528,11 @@ final class RolloutExecutor {
                 .filter(step -> step.change().kind() != VmChange.Kind.RESTART || !rollout.isDeferred(step));
         return each(written, this::revertEntry)
                 .thenCompose(done -> why.isEmpty()
-                        ? write("removing the new VMs", rollout::undo)
-                        : write("rolling back", picture -> rollout.rollBack(picture, why.get()))
+                        ? writer.write("removing the new VMs", rollout::undo)
+                        : writer.write("rolling back", picture -> rollout.rollBack(picture, why.get()))
                                 .thenCompose(back -> each(
                                         rollout.renumberedLater().stream(),
-                                        step -> write(
+                                        step -> writer.write(
                                                 "rolling back " + step.vm(),
                                                 picture -> rollout.renumber(picture, step)))));
     }
