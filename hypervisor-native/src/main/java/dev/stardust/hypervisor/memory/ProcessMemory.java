@@ -1,10 +1,6 @@
 package dev.stardust.hypervisor.memory;
 
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 
 /**
@@ -19,27 +15,15 @@ public record ProcessMemory(long guestBytes, long otherBytes) {
     /** Zero usage. */
     public static final ProcessMemory NONE = new ProcessMemory(0, 0);
 
-    /** The mapping name of RAM from {@link GuestMemory#create}. */
-    private static final String GUEST = "/memfd:" + GuestMemory.FILE_NAME;
-
     /** The suffix of the memory files of bases. */
     private static final String BASE = ".mem";
-
-    private static final String SHARE = "Pss:";
-
-    /** More than a legitimate process has. The limit protects against a compromised QEMU that creates many mappings. */
-    private static final int MAX_MAPPINGS = 20_000;
-
-    /** Receives the start address, name and proportional set size of each memory mapping. */
-    @FunctionalInterface
-    private interface Visitor {
-        void visit(long begin, String name, long bytes);
-    }
 
     /** Measures a process. This process needs permission to inspect it. */
     public static ProcessMemory of(long pid) throws IOException {
         long[] bytes = new long[2];
-        visit(Long.toString(pid), (begin, name, share) -> bytes[isGuest(name) ? 0 : 1] += share);
+        for (Mapping mapping : Mapping.of(Long.toString(pid))) {
+            bytes[isGuest(mapping) ? 0 : 1] += mapping.proportional();
+        }
         return new ProcessMemory(bytes[0], bytes[1]);
     }
 
@@ -61,12 +45,14 @@ public record ProcessMemory(long guestBytes, long otherBytes) {
     public static ProcessMemory ofSelf(GuestMemory guest) throws IOException {
         long[] bytes = new long[2];
         List<MemoryBlock> blocks = guest.blocks();
-        visit("self", (begin, name, share) -> {
-            bytes[1] += isGuest(name) ? 0 : share;
+        for (Mapping mapping : Mapping.of("self")) {
+            long begin = mapping.begin();
+            long share = mapping.proportional();
+            bytes[1] += isGuest(mapping) ? 0 : share;
             for (MemoryBlock block : blocks) {
                 bytes[0] += begin >= block.address() && begin < block.address() + block.sizeBytes() ? share : 0;
             }
-        });
+        }
         return new ProcessMemory(bytes[0], bytes[1]);
     }
 
@@ -74,41 +60,11 @@ public record ProcessMemory(long guestBytes, long otherBytes) {
         return new ProcessMemory(guestBytes + other.guestBytes, otherBytes + other.otherBytes);
     }
 
-    private static boolean isGuest(String name) {
-        return name.startsWith(GUEST)
+    private static boolean isGuest(Mapping mapping) {
+        String name = mapping.name();
+        return mapping.isGuestFile()
                 || name.endsWith(BASE)
                 || name.endsWith(BASE + ".arriving")
                 || name.endsWith(BASE + " (deleted)");
-    }
-
-    /**
-     * Parses smaps. Each mapping has a line {@code begin-end rights offset device inode name}, followed by detail lines
-     * such as {@code Pss: 4 kB}.
-     */
-    private static void visit(String process, Visitor visitor) throws IOException {
-        // Names may hold any bytes.
-        try (BufferedReader lines =
-                Files.newBufferedReader(Path.of("/proc", process, "smaps"), StandardCharsets.ISO_8859_1)) {
-            long begin = 0;
-            String name = "";
-            int mappings = 0;
-            for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-                if (line.startsWith(SHARE)) {
-                    visitor.visit(begin, name, kib(line) << 10);
-                } else if (!Character.isUpperCase(line.charAt(0))) {
-                    if (++mappings > MAX_MAPPINGS) {
-                        return;
-                    }
-                    begin = Long.parseUnsignedLong(line, 0, line.indexOf('-'), 16);
-                    int path = line.indexOf('/');
-                    name = path < 0 ? "" : line.substring(path);
-                }
-            }
-        }
-    }
-
-    private static long kib(String line) {
-        return Long.parseLong(
-                line.substring(SHARE.length(), line.lastIndexOf(' ')).strip());
     }
 }

@@ -23,6 +23,7 @@ import dev.stardust.ops.resource.PlainBytes;
 import dev.stardust.ops.resource.Resizes;
 import dev.stardust.ops.resource.SecureBoot;
 import dev.stardust.ops.resource.Snapshots;
+import dev.stardust.ops.resource.Stats;
 import dev.stardust.ops.resource.Tiers;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Uploads;
@@ -64,6 +65,7 @@ final class OpenApi {
             Resizes.class,
             SecureBoot.class,
             Snapshots.class,
+            Stats.class,
             Upkeep.class,
             Usage.class,
             Uploads.class,

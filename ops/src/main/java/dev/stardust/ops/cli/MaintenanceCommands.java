@@ -141,6 +141,7 @@ final class MaintenanceCommands {
                                 + " interval between collections, and voter-after is how long a voter may be dead before it is replaced, all in seconds."
                                 + " dedup (on, off) controls background deduplication of guest writes, dedup-after is its delay in seconds,"
                                 + " and dedup-rate is its limit per host in MiB/s."
+                                + " overcommit (on, off) places VMs by their measured memory use."
                                 + " cpu-baseline is the default CPU model of new VMs."
                                 + " host-secure-boot (on, off) makes Secure Boot require UEFI Secure Boot on the host.")
         private String name;

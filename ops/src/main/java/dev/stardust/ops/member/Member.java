@@ -77,6 +77,7 @@ public final class Member implements AutoCloseable {
     private StorageRuntime storage;
     private VmRuntime vms;
     private Keepers keepers;
+    private MemoryRuntime memoryRuntime;
     private ImageLoader imageLoader;
     private ClusterNode<NodeGuardian.Command> node;
 
@@ -162,6 +163,7 @@ public final class Member implements AutoCloseable {
         encryption.start(vms.workers(), components);
         keepers = new Keepers(hostId, data, catalog, vms.workers(), HostSystem.IS_LINUX && launcher.startsProcesses());
         vms.resume(keepers, components);
+        memoryRuntime = new MemoryRuntime(this, vms);
 
         lease.acquire(hostEntry(), keepers.fence());
         components.add(this::releaseLease);
@@ -187,6 +189,7 @@ public final class Member implements AutoCloseable {
         imageLoader = components.add(new ImageLoader(this));
         ImageServer.start(settings).ifPresent(components::add);
         storage.tiers().start();
+        memoryRuntime.start(components);
         guardian.awaitInventory();
     }
 
@@ -328,6 +331,11 @@ public final class Member implements AutoCloseable {
     /** Internal: not part of the supported API. */
     public HostTiers tiers() {
         return storage.tiers();
+    }
+
+    /** Internal: not part of the supported API. */
+    public MemoryRuntime memoryRuntime() {
+        return memoryRuntime;
     }
 
     public Keepers keepers() {

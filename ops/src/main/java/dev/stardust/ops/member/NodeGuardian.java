@@ -65,6 +65,7 @@ final class NodeGuardian {
             context.spawn(member.keepers().collection().behavior(), HostCollection.NAME);
             context.spawn(vms.localDisks().usage(), HostUsage.NAME);
             context.spawn(TierQueries.create(member), TierQueries.NAME);
+            member.memoryRuntime().spawn(context);
             machineEvents.to(host, migrations);
             vms.inventory().whenComplete((steps, failure) -> {
                 if (failure == null) {

@@ -79,6 +79,8 @@ final class NodeWireTypes {
                 .register("scheduler.progress", 1, Scheduler.Progress.class)
                 .register("tiers.query", 1, TierQueries.Query.class)
                 .register("tiers.response", 1, TierQueries.Response.class)
+                .register("memory.query", 1, MemoryRuntime.Query.class)
+                .register("memory.page", 1, MemoryRuntime.Page.class)
                 .register("events.read", 1, EventDesk.Read.class)
                 .register("events.page", 1, EventDesk.Page.class)
                 .register("usage.measure", 1, HostUsage.Measure.class)

@@ -12,13 +12,15 @@ import dev.stardust.vm.catalog.CopyEntry;
 import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.memory.MemoryMeter;
+import dev.stardust.vm.memory.VmMemory;
 import java.util.Collection;
 import java.util.EnumSet;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** Reads the gauges of a cluster member from its memory. No method contacts another node or a worker. */
+/** Reads the gauges of a cluster member from its memory. No method contacts another node. */
 final class MemberGauges {
     private MemberGauges() {}
 
@@ -111,6 +113,20 @@ final class MemberGauges {
                         vm.in(VmState.RUNNING) && "unhealthy".equals(vm.guest().health()))
                 .count();
         out.add("vms_unhealthy", "The running VMs that fail their health check.", unhealthy);
+    }
+
+    static void memory(Member member, Samples out) {
+        MemoryMeter.Sample sample = member.memoryRuntime().measure();
+        out.add("host_memory_used_bytes", "The measured memory of VMs and their workers.", sample.usedBytes());
+        Collection<VmMemory> vms = sample.vms().values();
+        out.add(
+                "vms_memory_private_bytes",
+                "The private memory of this host's VMs.",
+                vms.stream().mapToLong(VmMemory::privateBytes).sum());
+        out.add(
+                "vms_memory_shared_bytes",
+                "The shared memory that VMs map, counted once per VM.",
+                vms.stream().mapToLong(VmMemory::sharedBytes).sum());
     }
 
     static void store(Member member, Samples out) {

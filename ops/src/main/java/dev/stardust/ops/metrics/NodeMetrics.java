@@ -58,6 +58,7 @@ public final class NodeMetrics implements Monitoring, Measurements.Listener {
                 ofMember("cluster", MemberGauges::cluster),
                 ofMember("host", MemberGauges::host),
                 ofMember("vms", MemberGauges::vms),
+                ofMember("memory", MemberGauges::memory),
                 ofMember("tiers", MemberGauges::tiers),
                 ofMember("store", MemberGauges::store));
     }

@@ -34,6 +34,7 @@ public final class MemberRoutes {
         new MemoryRoutes(node, vms).addTo(routes);
         new GuestGcRoutes(node).addTo(routes);
         new TierRoutes(node).addTo(routes);
+        new StatsRoutes(node).addTo(routes);
         DeploymentRoutes deployments = new DeploymentRoutes(node, vms);
         deployments.addTo(routes);
         VmRestorer restorer = new VmRestorer(node, deployments::start, vms::reboot);

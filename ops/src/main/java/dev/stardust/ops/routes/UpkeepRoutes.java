@@ -20,6 +20,7 @@ import dev.stardust.scheduler.actor.Reasons;
 import dev.stardust.scheduler.collect.Collector;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.CpuBaseline;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -162,6 +163,9 @@ final class UpkeepRoutes {
 
     private CompletionStage<Setting> set(ClusterSetting setting, String value) {
         Op write = setting.set(value);
+        if (setting == ClusterSetting.OVERCOMMIT && value.equals("on")) {
+            node.get().catalog().now().requireLevel(HostEntry.DENSITY_LEVEL);
+        }
         return node.get()
                 .catalog()
                 .change(

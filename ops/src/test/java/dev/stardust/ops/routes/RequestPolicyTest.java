@@ -20,6 +20,7 @@ import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Resizes;
 import dev.stardust.ops.resource.SecureBoot;
 import dev.stardust.ops.resource.Snapshots;
+import dev.stardust.ops.resource.Stats;
 import dev.stardust.ops.resource.Tiers;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Uploads;
@@ -56,6 +57,7 @@ class RequestPolicyTest {
                 Nodes.class,
                 SecureBoot.class,
                 Snapshots.class,
+                Stats.class,
                 Resizes.class,
                 Tiers.class,
                 Usage.class,

@@ -10,6 +10,7 @@ import dev.stardust.scheduler.placement.Decision;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.ImageHosts;
+import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.scheduler.placement.Placer;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Json;
@@ -261,7 +262,11 @@ public final class DeploymentPlan {
         int leastMib = step.change().live() ? 0 : Integer.MIN_VALUE;
         return new Demand(
                 step.vm(),
-                host -> Math.max(leastMib, picture.costMib(vm, host) - picture.reservedMib(step.before(), host)),
+                host -> Math.max(
+                        leastMib,
+                        Overcommit.appliesTo(picture, host)
+                                ? Overcommit.growthMib(picture, step.before(), vm, host)
+                                : picture.costMib(vm, host) - picture.reservedMib(step.before(), host)),
                 picture.hostName(step.place().host()),
                 vm.spec().needs(),
                 vm.group().equals(step.before().group()) ? "" : vm.group(),

@@ -10,6 +10,7 @@ import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.Terms;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.vm.actor.GcRequest;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.ArrivalEntry;
@@ -82,13 +83,14 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
         picture.requireMovable(name);
         target.closed()
                 .or(() -> picture.unfit(vm, target.id()))
+                .or(() -> Overcommit.shortage(picture, target.id()))
                 .or(() -> target.forbidden(Demand.of(picture, vm, "")))
                 .ifPresent(obstacle -> {
                     throw new ClusterException(
                             ErrorCode.REFUSED,
                             "host " + target.name() + " " + obstacle + ": choose another target host");
                 });
-        int needMib = picture.costMib(vm, target.id());
+        int needMib = Overcommit.needMib(picture, vm, target.id());
         if (target.freeMib() < needMib) {
             throw new ClusterException(
                     ErrorCode.REFUSED,

@@ -9,6 +9,7 @@ import dev.stardust.cluster.registry.Op;
 import dev.stardust.scheduler.placement.Decision;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.scheduler.placement.Placer;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -132,7 +133,7 @@ public record Resize(byte[] packedVms, int timeoutS, ActorRef<Scheduler.Decided>
                                         + "' first");
                     });
         }
-        int moreMib = picture.costMib(wanted, host) - picture.costMib(before, host);
+        int moreMib = Overcommit.growthMib(picture, before, wanted, host);
         List<HostView> hosts = HostView.of(picture);
         int freeMib = hosts.stream()
                 .filter(view -> view.id().equals(host))

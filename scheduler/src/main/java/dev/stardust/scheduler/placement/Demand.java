@@ -73,7 +73,7 @@ public record Demand(
                 : picture.placements().get(vm.ruled().with());
         return new Demand(
                 name,
-                host -> picture.costMib(vm, host),
+                host -> Overcommit.needMib(picture, vm, host),
                 "",
                 hypervisor,
                 vm.group(),
@@ -84,7 +84,7 @@ public record Demand(
                         .filter(key -> key.endsWith("/" + name))
                         .map(key -> key.substring(0, key.indexOf('/')))
                         .collect(Collectors.toSet()),
-                host -> picture.unfit(vm, host));
+                host -> picture.unfit(vm, host).or(() -> Overcommit.shortage(picture, host)));
     }
 
     /** Returns a copy that requires the named host, if any, and the host of these volumes. */

@@ -16,7 +16,7 @@ import java.util.Set;
 
 /**
  * A host as the placement algorithm sees it. The values come from the cluster state, so decisions depend on reserved
- * memory and not on measured use.
+ * memory and not on measured use, except with {@link Overcommit}.
  *
  * @param id the host's id
  * @param name the host's name
@@ -105,9 +105,9 @@ public record HostView(
                 return;
             }
             String host = placement.host();
-            used.merge(host, picture.reservedMib(entry, host), Integer::sum);
+            used.merge(host, Overcommit.placedMib(picture, entry, host), Integer::sum);
             picture.goingTo(vm).filter(to -> !to.equals(host)).ifPresent(to -> {
-                used.merge(to, picture.costMib(entry, to), Integer::sum);
+                used.merge(to, Overcommit.needMib(picture, entry, to), Integer::sum);
                 join(groups, to, entry.group());
             });
             count.merge(host, 1, Integer::sum);
@@ -120,7 +120,7 @@ public record HostView(
                         host.name(),
                         picture.stateOf(id),
                         host.memoryMib(),
-                        used.getOrDefault(id, 0),
+                        used.getOrDefault(id, 0) + Overcommit.hostMib(picture, id),
                         count.getOrDefault(id, 0),
                         host.hypervisors().stream().map(Hypervisor::label).toList(),
                         groups.getOrDefault(id, Map.of()),

@@ -30,7 +30,9 @@ public enum ClusterSetting {
     /** Seconds that written data must be unchanged before it is deduplicated. */
     DEDUP_AFTER("60", "[1-9][0-9]{0,5}", "a number of seconds"),
     /** The MiB per second that each host deduplicates at most. */
-    DEDUP_RATE("8", "[1-9][0-9]{0,3}", "a number of MiB per second from 1 to 9999");
+    DEDUP_RATE("8", "[1-9][0-9]{0,3}", "a number of MiB per second from 1 to 9999"),
+    /** Whether placement counts the measured memory use of VMs instead of their configured size. */
+    OVERCOMMIT("off", "on|off", "on or off");
 
     private final String usual;
     private final String values;

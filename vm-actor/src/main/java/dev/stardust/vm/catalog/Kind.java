@@ -41,6 +41,9 @@ public final class Kind<T> {
     /** The live hosts whose disk is full. Each entry expires with its host's lease. */
     public static final Kind<Boolean> FULL = json("full/", Boolean.class);
 
+    /** Internal: not part of the supported API. */
+    public static final Kind<MemoryUseEntry> MEMORY_USE = json("memory-use/", MemoryUseEntry.class);
+
     /** Written to request garbage collection when a host has released chunks that no entry referenced. */
     public static final Kind<Boolean> GARBAGE = json("garbage/", Boolean.class);
 
@@ -125,6 +128,7 @@ public final class Kind<T> {
             LABELS,
             FENCED,
             FULL,
+            MEMORY_USE,
             GARBAGE,
             GUARDS,
             ARRIVALS,

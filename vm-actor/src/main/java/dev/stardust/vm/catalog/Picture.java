@@ -145,6 +145,11 @@ public final class Picture {
         return at == null ? new Compare.Absent(kind.key(name)) : new Compare.AtRevision(kind.key(name), at);
     }
 
+    /** Returns the revision at which an entry was last written, or 0. Internal: not part of the supported API. */
+    public long revisionOf(Kind<?> kind, String name) {
+        return revisions.getOrDefault(kind.key(name), 0L);
+    }
+
     public Map<String, HostEntry> hosts() {
         return all(Kind.HOSTS);
     }

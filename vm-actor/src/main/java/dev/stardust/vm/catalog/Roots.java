@@ -44,6 +44,7 @@ public final class Roots {
             Kind.LABELS,
             Kind.FENCED,
             Kind.FULL,
+            Kind.MEMORY_USE,
             Kind.GARBAGE,
             Kind.GUARDS,
             Kind.ARRIVALS,

@@ -3,6 +3,7 @@ package dev.stardust.vm.qemu;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.hypervisor.machine.ChildProcess;
 import dev.stardust.hypervisor.machine.DeviceReport;
 import dev.stardust.hypervisor.machine.ExtensibleMachine;
 import dev.stardust.hypervisor.machine.Hotplug;
@@ -31,7 +32,7 @@ import org.slf4j.LoggerFactory;
  * worker serves its disks over NBD. Its saved state is QEMU's migration stream without RAM. The calls of {@link
  * dev.stardust.hypervisor.machine.Machine} run sequentially on one thread per machine.
  */
-public final class QemuMachine implements ExtensibleMachine {
+public final class QemuMachine implements ExtensibleMachine, ChildProcess {
     private static final Logger LOG = LoggerFactory.getLogger(QemuMachine.class);
     private static final long COMMAND_MS = 30_000;
 
@@ -95,7 +96,7 @@ public final class QemuMachine implements ExtensibleMachine {
         return hotplug;
     }
 
-    /** Returns the pid of the QEMU process. */
+    @Override
     public long processId() {
         return parts.process().pid();
     }

@@ -50,6 +50,7 @@ final class MachineOps implements AutoCloseable {
         this.factory = factory;
         this.extensions = new HashMap<>(extensions);
         this.extensions.putAll(HotplugOps.all());
+        this.extensions.put(MemoryLocation.OPERATION, (args, vm, sink) -> MemoryLocation.report(vm.machine()));
         this.events = events;
         this.own = new HashMap<>(Map.ofEntries(
                 entry(Protocol.CREATE, body -> empty(create(body))),

@@ -1,0 +1,90 @@
+package dev.stardust.hypervisor.memory;
+
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * One memory mapping of a process, from {@code /proc/PID/smaps}. Sizes are in bytes.
+ *
+ * <p>Internal: not part of the supported API.
+ *
+ * @param name the path of the mapped file, or empty
+ * @param proportional the resident bytes, with each page divided among its users (PSS)
+ * @param anonymous the resident bytes that belong to no file, including copies of a file's pages
+ * @param merged the anonymous bytes that KSM has merged
+ */
+public record Mapping(long begin, String name, long resident, long proportional, long anonymous, long merged) {
+    /** More than a legitimate process has. The limit protects against a compromised QEMU that creates many mappings. */
+    private static final int MAX_MAPPINGS = 30_000;
+
+    /** Reads the mappings of a pid or of "self" that have resident pages. Takes a few milliseconds per GiB. */
+    public static List<Mapping> of(String process) throws IOException {
+        // Names may hold any bytes.
+        try (BufferedReader lines =
+                Files.newBufferedReader(Path.of("/proc", process, "smaps"), StandardCharsets.ISO_8859_1)) {
+            return parse(lines);
+        }
+    }
+
+    /** Each mapping has a line {@code begin-end rights offset device inode name}, its sizes, and its flags. */
+    static List<Mapping> parse(BufferedReader lines) throws IOException {
+        List<Mapping> all = new ArrayList<>();
+        for (int count = 0; count < MAX_MAPPINGS; count++) {
+            String header = lines.readLine();
+            if (header == null) {
+                break;
+            }
+            Mapping mapping = parse(header, lines);
+            if (mapping.resident > 0) {
+                all.add(mapping);
+            }
+        }
+        return all;
+    }
+
+    private static Mapping parse(String header, BufferedReader lines) throws IOException {
+        long resident = 0;
+        long proportional = 0;
+        long anonymous = 0;
+        long sharedDirty = 0;
+        long merged = -1;
+        String line = lines.readLine();
+        for (; line != null && !line.startsWith("VmFlags:"); line = lines.readLine()) {
+            resident = bytes(line, "Rss:", resident);
+            proportional = bytes(line, "Pss:", proportional);
+            anonymous = bytes(line, "Anonymous:", anonymous);
+            sharedDirty = bytes(line, "Shared_Dirty:", sharedDirty);
+            merged = bytes(line, "KSM:", merged);
+        }
+        if (merged < 0) {
+            // Linux before 6.6 does not list merged pages.
+            merged = line != null && line.contains(" mg") ? Math.min(anonymous, sharedDirty) : 0;
+        }
+        int path = header.indexOf('/');
+        return new Mapping(
+                Long.parseUnsignedLong(header, 0, header.indexOf('-'), 16),
+                path < 0 ? "" : header.substring(path),
+                resident,
+                proportional,
+                anonymous,
+                merged);
+    }
+
+    private static long bytes(String line, String field, long otherwise) {
+        return line.startsWith(field)
+                ? Long.parseLong(line.substring(field.length(), line.lastIndexOf(' '))
+                                .strip())
+                        << 10
+                : otherwise;
+    }
+
+    /** Returns whether this maps the memory file (memfd) of a guest. */
+    public boolean isGuestFile() {
+        return name.startsWith("/memfd:" + GuestMemory.FILE_NAME);
+    }
+}

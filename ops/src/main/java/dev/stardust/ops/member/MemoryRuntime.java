@@ -1,0 +1,89 @@
+package dev.stardust.ops.member;
+
+import dev.stardust.cluster.protocol.ClusterMessage;
+import dev.stardust.scheduler.pressure.UsePublisher;
+import dev.stardust.vm.memory.MemoryMeter;
+import dev.stardust.vm.memory.VmMemory;
+import java.time.Duration;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Collectors;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.javadsl.ActorContext;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+
+/**
+ * Starts the components that watch a host's memory, and reports its VMs' memory at {@code /user/memory}.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class MemoryRuntime {
+    private static final String NAME = "memory";
+    private static final Duration TIMEOUT = Duration.ofSeconds(10);
+
+    /** This many VMs always fit in one message. */
+    private static final int VMS_PER_PAGE = 1_000;
+
+    /** Requests the VMs whose names follow {@code after}. */
+    record Query(String after, ActorRef<Page> replyTo) implements ClusterMessage {}
+
+    record Page(Map<String, VmMemory> vms) implements ClusterMessage {}
+
+    private final Member member;
+    private final MemoryMeter meter;
+
+    MemoryRuntime(Member member, VmRuntime vms) {
+        this.member = member;
+        meter = new MemoryMeter(vms.workers());
+    }
+
+    void spawn(ActorContext<?> context) {
+        context.spawn(
+                Behaviors.<Query>receiveMessage(query -> {
+                    var unused = member.withFiles(() -> page(query.after())).thenAccept(query.replyTo()::tell);
+                    return Behaviors.same();
+                }),
+                NAME);
+    }
+
+    void start(Components components) {
+        components.add(
+                new UsePublisher(member.identity().hostId(), member.catalog(), member.hostDesk(), meter, () -> ""));
+    }
+
+    /** Measures this host. Blocks briefly. */
+    public MemoryMeter.Sample measure() {
+        return meter.measureAll();
+    }
+
+    private Page page(String after) {
+        return new Page(new TreeMap<>(measure().vms())
+                .tailMap(after, false).entrySet().stream()
+                        .limit(VMS_PER_PAGE)
+                        .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue)));
+    }
+
+    /** Returns the memory of any host's VMs, by name. */
+    public CompletionStage<Map<String, VmMemory>> ofHost(String host) {
+        return read(host, new TreeMap<>());
+    }
+
+    private CompletionStage<Map<String, VmMemory>> read(String host, NavigableMap<String, VmMemory> known) {
+        return member.hosts()
+                .<Query, Page>ask(
+                        host,
+                        NAME,
+                        TIMEOUT,
+                        "measuring memory",
+                        replyTo -> new Query(known.isEmpty() ? "" : known.lastKey(), replyTo))
+                .thenCompose(page -> {
+                    known.putAll(page.vms());
+                    return page.vms().size() < VMS_PER_PAGE
+                            ? CompletableFuture.completedStage(known)
+                            : read(host, known);
+                });
+    }
+}

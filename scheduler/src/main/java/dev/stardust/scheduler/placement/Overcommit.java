@@ -1,0 +1,89 @@
+package dev.stardust.scheduler.placement;
+
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MemoryUseEntry;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VmEntry;
+import java.util.Optional;
+
+/**
+ * Books memory by measured use, on the hosts where the cluster setting {@code overcommit} applies.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class Overcommit {
+    /** The share of a host's memory that placement leaves free for its VMs to grow. */
+    private static final int RESERVE_PERCENT = 15;
+
+    /** A new guest is expected to use one part in this many of its RAM. */
+    private static final int LINUX_DIVISOR = 8;
+
+    private static final int OTHER_DIVISOR = 16;
+
+    private Overcommit() {}
+
+    /** Returns whether the setting is on, and the host can measure its VMs. */
+    public static boolean appliesTo(Picture picture, String host) {
+        return ClusterSetting.OVERCOMMIT.isOn(picture)
+                && picture.find(Kind.HOSTS, host)
+                        .filter(entry -> entry.level() >= HostEntry.DENSITY_LEVEL && entry.system() == null)
+                        .isPresent();
+    }
+
+    /** Returns the memory that a VM needs on a host that has not measured it. */
+    public static int needMib(Picture picture, VmEntry vm, String host) {
+        int fullMib = picture.costMib(vm, host);
+        // A VM must fit at its full size when it has the host to itself.
+        if (!appliesTo(picture, host) || fullMib > picture.hosts().get(host).memoryMib()) {
+            return fullMib;
+        }
+        String name = vm.spec().name();
+        int measuredMib = picture.find(Kind.PLACEMENTS, name)
+                .filter(place -> !place.host().equals(host))
+                .flatMap(place -> picture.find(Kind.MEMORY_USE, place.host()))
+                .map(use -> use.largestMib().get(name))
+                .orElse(0);
+        int ramMib = vm.spec().memoryMib();
+        return Math.max(
+                measuredMib, fullMib - ramMib + ramMib / (vm.spec().linux() == null ? OTHER_DIVISOR : LINUX_DIVISOR));
+    }
+
+    /** Returns the memory that a VM needs in addition on its own host, if it changes to {@code wanted}. */
+    public static int growthMib(Picture picture, VmEntry before, VmEntry wanted, String host) {
+        int wantedMib = needMib(picture, wanted, host);
+        boolean tooLarge = appliesTo(picture, host)
+                && wantedMib > picture.hosts().get(host).memoryMib();
+        return tooLarge ? wantedMib : wantedMib - needMib(picture, before, host);
+    }
+
+    /** Returns the memory that a VM books on its own host, apart from {@link #hostMib}. */
+    static int placedMib(Picture picture, VmEntry vm, String host) {
+        return use(picture, host)
+                .map(use -> picture.revisionOf(Kind.PLACEMENTS, vm.spec().name()) > use.revision()
+                        ? needMib(picture, vm, host)
+                        : 0)
+                .orElseGet(() -> picture.reservedMib(vm, host));
+    }
+
+    /** Returns a host's measured use and its reserve; 0 without overcommit. */
+    static int hostMib(Picture picture, String host) {
+        return appliesTo(picture, host)
+                ? (int) ((long) picture.hosts().get(host).memoryMib() * RESERVE_PERCENT / 100)
+                        + use(picture, host).map(MemoryUseEntry::usedMib).orElse(0)
+                : 0;
+    }
+
+    private static Optional<MemoryUseEntry> use(Picture picture, String host) {
+        return picture.find(Kind.MEMORY_USE, host).filter(use -> appliesTo(picture, host));
+    }
+
+    /** Returns why a host refuses VMs for lack of memory, as a phrase that follows its name. */
+    public static Optional<String> shortage(Picture picture, String host) {
+        return picture.find(Kind.MEMORY_USE, host)
+                .map(MemoryUseEntry::shortage)
+                .filter(why -> !why.isEmpty())
+                .map(why -> "is short of memory (" + why + "; stop VMs there, or add a host)");
+    }
+}

@@ -1,0 +1,78 @@
+package dev.stardust.scheduler.pressure;
+
+import dev.stardust.scheduler.placement.Overcommit;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MemoryUseEntry;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.memory.MemoryMeter;
+import dev.stardust.vm.memory.VmMemory;
+import java.util.Comparator;
+import java.util.Map;
+import java.util.stream.Collectors;
+
+/** Builds a host's {@link MemoryUseEntry}, and decides when it is worth a write. Has no side effects. */
+final class UseReport {
+    /** For this long after its start, a VM counts with at least its estimate. */
+    static final long SETTLE_MS = 10_000;
+
+    /** Keeps the entry small. A VM that is not listed has less than this fraction of the host's use. */
+    private static final int MAX_LISTED = 100;
+
+    /** A change of less than one part in this many of the host's memory is not written. */
+    private static final int CHANGE_DIVISOR = 100;
+
+    private UseReport() {}
+
+    /** @param nowMs milliseconds since 1970 */
+    static MemoryUseEntry of(
+            Picture picture,
+            String host,
+            MemoryMeter.Sample sample,
+            Map<String, VmView> views,
+            String shortage,
+            long nowMs) {
+        long revision = 0;
+        long bytes = sample.usedBytes();
+        for (Map.Entry<String, Placement> placed : picture.placements().entrySet()) {
+            String name = placed.getKey();
+            VmEntry vm = picture.vms().get(name);
+            if (vm == null || !placed.getValue().host().equals(host)) {
+                continue;
+            }
+            revision = Math.max(revision, picture.revisionOf(Kind.PLACEMENTS, name));
+            VmView view = views.get(name);
+            VmMemory measured = sample.vms().get(name);
+            if (isStarting(view, nowMs)) {
+                long expected = (long) Overcommit.needMib(picture, vm, host) << 20;
+                bytes += Math.max(0, expected - (measured == null ? 0 : measured.privateBytes()));
+            } else if (measured == null && view.in(VmState.RUNNING)) {
+                bytes += (long) picture.reservedMib(vm, host) << 20;
+            }
+        }
+        Map<String, Integer> largest = sample.vms().entrySet().stream()
+                .sorted(Comparator.comparingLong(vm -> -vm.getValue().privateBytes()))
+                .limit(MAX_LISTED)
+                .collect(Collectors.toMap(
+                        Map.Entry::getKey, vm -> (int) (vm.getValue().privateBytes() >> 20)));
+        return new MemoryUseEntry(revision, (int) (bytes >> 20), largest, shortage);
+    }
+
+    private static boolean isStarting(VmView view, long nowMs) {
+        return view == null
+                || view.in(VmState.STARTING, VmState.INCOMING)
+                || (view.in(VmState.RUNNING) && nowMs - view.sinceMs() < SETTLE_MS);
+    }
+
+    static boolean differs(MemoryUseEntry stored, MemoryUseEntry now, int hostMib) {
+        int stepMib = hostMib / CHANGE_DIVISOR;
+        return stored.revision() != now.revision()
+                || !stored.shortage().equals(now.shortage())
+                || Math.abs(stored.usedMib() - now.usedMib()) > stepMib
+                || now.largestMib().entrySet().stream()
+                        .anyMatch(vm -> vm.getValue() - stored.largestMib().getOrDefault(vm.getKey(), 0) > stepMib);
+    }
+}
