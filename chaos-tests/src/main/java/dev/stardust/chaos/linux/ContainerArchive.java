@@ -98,7 +98,7 @@ public final class ContainerArchive {
         return text.getBytes(StandardCharsets.UTF_8);
     }
 
-    private static String sha256(byte[] bytes) {
+    static String sha256(byte[] bytes) {
         try {
             return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(bytes));
         } catch (NoSuchAlgorithmException e) {
@@ -106,7 +106,7 @@ public final class ContainerArchive {
         }
     }
 
-    private static void put(TarArchiveOutputStream tar, String name, int mode, byte[] bytes) throws IOException {
+    static void put(TarArchiveOutputStream tar, String name, int mode, byte[] bytes) throws IOException {
         TarArchiveEntry entry = new TarArchiveEntry(name);
         entry.setMode(mode);
         entry.setSize(bytes.length);

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.soak;
 
+import dev.stardust.chaos.linux.DaxImage;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chaos.External;
@@ -24,8 +25,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 
 /**
- * Node processes in a lab machine, and the {@code stardust} command outside it. The cluster has the image {@code busybox}.
- * It starts with one node, because an idle node takes much of the lab's only CPU.
+ * Node processes in a lab machine, and the {@code stardust} command outside it. The cluster has the images
+ * {@code busybox} and {@code dense}. It starts with one node, because an idle node takes much of the lab's only CPU.
  */
 final class KvmCluster implements AutoCloseable {
     static final String FIRST = "node-1";
@@ -108,7 +109,7 @@ final class KvmCluster implements AutoCloseable {
             nodes = List.of(first, local.add(2, ports));
             token = local.tokenFile();
             workingDirectory = directory;
-            cli("image build busybox");
+            cli("image build busybox"); cli("image import --name " + DensityWalk.NAME, DaxImage.write(directory, 2).toString());
         }
     }
 

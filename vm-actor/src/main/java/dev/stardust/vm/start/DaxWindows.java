@@ -27,8 +27,7 @@ import org.slf4j.LoggerFactory;
 public final class DaxWindows implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DaxWindows.class);
     private static final long GIB = 1L << 30;
-    /** Fetching this much takes less time than starting the dedicated worker that lazy loading needs. */
-    private static final long MAX_AWAITED_BYTES = 8 << 20;
+    
 
     private final LayerFiles files;
     private final VmDirectories directories;
@@ -98,11 +97,11 @@ public final class DaxWindows implements AutoCloseable {
     /** Returns whether completing the files needs a download that a VM should not wait for. */
     private boolean isRemote(LayerParts layers) throws IOException {
         Manifest extents = layers.extents(files.incomplete(layers));
-        long bytes = 0;
-        for (int i = 0; i < extents.count() && bytes <= MAX_AWAITED_BYTES; i++) {
+        long bytes = 0; long limit = lazyMemory.maxAwaitedLayerBytes();
+        for (int i = 0; i < extents.count() && bytes <= limit; i++) {
             bytes += chunks.has(extents.id(i)) ? 0 : extents.length(i);
         }
-        return bytes > MAX_AWAITED_BYTES;
+        return bytes > limit;
     }
 
     /** Prepares the files of a VM's window, after its disks. Returns null if the VM has no window. */
