@@ -1,12 +1,12 @@
 package dev.stardust.chaos.soak;
 
-import dev.stardust.chaos.linux.DaxImage;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.lab.LabHost;
+import dev.stardust.chaos.linux.DaxImage;
 import dev.stardust.chaos.linux.Pty;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
@@ -109,7 +109,10 @@ final class KvmCluster implements AutoCloseable {
             nodes = List.of(first, local.add(2, ports));
             token = local.tokenFile();
             workingDirectory = directory;
-            cli("image build busybox"); cli("image import --name " + DensityWalk.NAME, DaxImage.write(directory, 2).toString());
+            cli("image build busybox");
+            cli(
+                    "image import --name " + DensityWalk.NAME,
+                    DaxImage.write(directory, 2).toString());
         }
     }
 

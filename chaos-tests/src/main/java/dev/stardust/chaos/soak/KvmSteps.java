@@ -31,7 +31,8 @@ final class KvmSteps {
             // Steps that need the second node come last, so that the others run without it.
             new Step("migrate", KvmSteps::migrate),
             new Step("persistent", KvmSteps::persistent),
-            new Step("hotplug", KvmSteps::hotplug), new Step("density", KvmSteps::density));
+            new Step("hotplug", KvmSteps::hotplug),
+            new Step("density", KvmSteps::density));
 
     /** Creates a file that exists only in the guest's memory: a guest that still has it was resumed, not booted. */
     private static final String MARK_MEMORY = "echo resumed >/dev/mark";
@@ -148,15 +149,19 @@ final class KvmSteps {
     }
 
     private static void density(KvmCluster cluster) throws IOException, InterruptedException {
-DensityWalk walk = new DensityWalk((line, more) -> {
-if (line.startsWith("migrate")) { cluster.addSecondNode(); }
-return line.startsWith("run ") ? cluster.run(line.substring("run ".length()), more) : cluster.cli(line, more);
-});
-walk.take(DensityWalk.Step.values());
-requireConfinedOnKvm(cluster, DensityWalk.NAME);
-}
+        DensityWalk walk = new DensityWalk((line, more) -> {
+            if (line.startsWith("migrate")) {
+                cluster.addSecondNode();
+            }
+            return line.startsWith("run ")
+                    ? cluster.run(line.substring("run ".length()), more)
+                    : cluster.cli(line, more);
+        });
+        walk.take(DensityWalk.Step.values());
+        requireConfinedOnKvm(cluster, DensityWalk.NAME);
+    }
 
-/** Each change is made after a save, so only the dirty log can carry it further. */
+    /** Each change is made after a save, so only the dirty log can carry it further. */
     private static void persistent(KvmCluster cluster) throws IOException, InterruptedException {
         String append = "cd /run/persistent; printf %s >>file; cat file";
         cluster.run("-d --name warm --host " + FIRST

@@ -1,6 +1,5 @@
 package dev.stardust.chaos.linux;
 
-import dev.stardust.chaos.soak.DensityWalk;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -8,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.report.GuestRunner;
+import dev.stardust.chaos.soak.DensityWalk;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.vm.worker.ArrivingRam;
@@ -151,36 +151,46 @@ class LazyStartTest {
         }
     }
 
-    @Test @Tag("soak") void linuxRespondsBeforeItsMappedLayersAreRead() throws Exception {
-pair.cli().run("image", "import", "--name", "mapped", DaxImage.write(folder, 64).toString()).ok();
-pair.run("-d", "--name", "lazy", "mapped").ok();
-pair.shell("lazy", "cat /srv/data >/dev/null");
-form(1);
-byte[] bundle = packed("lazy");
-pair.cli().run("image", "rm", "mapped").ok();
-String text = new String(bundle, StandardCharsets.ISO_8859_1);
-String marker = new String(DaxImage.data(64), 40 << 20, 32, StandardCharsets.ISO_8859_1);
-assertTrue(text.contains(marker));
-assertEquals(text.indexOf(marker), text.lastIndexOf(marker), "the saved memory has no copy of the layer");
-try (ThrottlingServer server = new ThrottlingServer(bundle, text.indexOf(marker))) {
-Future<Cli.Answer> run = beside.submit(() -> there("run", server.address()));
-if (ArrivingRam.isPossible()) {
-await("ready", "true");
-Future<Cli.Answer> reading = beside.submit(() -> there("exec", "lazy", "sh", "-c", "sha256sum -c /srv/sum"));
-await("reason", "waiting for image layers");
-server.letGo();
-reading.get().ok();
-} else {
-System.out.println("LazyStartTest: without /dev/userfaultfd, all layers are loaded before the start");
-server.letGo();
-}
-run.get().ok();
-}
-there("device", "add", "lazy", "--volume", "moved:/data:size=32MiB").ok();
-there("exec", "lazy", "sh", "-c", DensityWalk.VERIFY_LAYERS).ok();
-}
+    @Test
+    @Tag("soak")
+    void linuxRespondsBeforeItsMappedLayersAreRead() throws Exception {
+        pair.cli()
+                .run(
+                        "image",
+                        "import",
+                        "--name",
+                        "mapped",
+                        DaxImage.write(folder, 64).toString())
+                .ok();
+        pair.run("-d", "--name", "lazy", "mapped").ok();
+        pair.shell("lazy", "cat /srv/data >/dev/null");
+        form(1);
+        byte[] bundle = packed("lazy");
+        pair.cli().run("image", "rm", "mapped").ok();
+        String text = new String(bundle, StandardCharsets.ISO_8859_1);
+        String marker = new String(DaxImage.data(64), 40 << 20, 32, StandardCharsets.ISO_8859_1);
+        assertTrue(text.contains(marker));
+        assertEquals(text.indexOf(marker), text.lastIndexOf(marker), "the saved memory has no copy of the layer");
+        try (ThrottlingServer server = new ThrottlingServer(bundle, text.indexOf(marker))) {
+            Future<Cli.Answer> run = beside.submit(() -> there("run", server.address()));
+            if (ArrivingRam.isPossible()) {
+                await("ready", "true");
+                Future<Cli.Answer> reading =
+                        beside.submit(() -> there("exec", "lazy", "sh", "-c", "sha256sum -c /srv/sum"));
+                await("reason", "waiting for image layers");
+                server.letGo();
+                reading.get().ok();
+            } else {
+                System.out.println("LazyStartTest: without /dev/userfaultfd, all layers are loaded before the start");
+                server.letGo();
+            }
+            run.get().ok();
+        }
+        there("device", "add", "lazy", "--volume", "moved:/data:size=32MiB").ok();
+        there("exec", "lazy", "sh", "-c", DensityWalk.VERIFY_LAYERS).ok();
+    }
 
-static List<String> hypervisors() {
+    static List<String> hypervisors() {
         return GuestRunner.kvm().usable() ? List.of("kvm", "qemu") : List.of("qemu");
     }
 

@@ -6,7 +6,6 @@ import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.ChunkReader;
 import dev.stardust.chunk.store.NativeFile;
-import dev.stardust.hypervisor.machine.Resources;
 import java.io.IOException;
 import java.lang.ref.Reference;
 import java.nio.ByteBuffer;
@@ -44,7 +43,7 @@ public final class ArrivingFile implements AutoCloseable {
     private final BitSet lacking = new BitSet();
     private final NativeBuffer presentFlag = new NativeBuffer(1);
     private final NavigableMap<Long, NativeFile> data = new TreeMap<>();
-    private final Resources opened = new Resources();
+
     private final NativeFile here;
 
     /**
@@ -79,11 +78,11 @@ public final class ArrivingFile implements AutoCloseable {
         presentFlag.buffer().put(0, (byte) 1);
         try {
             for (Part part : parts) {
-                data.put(part.offset(), opened.add(NativeFile.openWrite(part.file())));
+                data.put(part.offset(), NativeFile.openWrite(part.file()));
             }
-            here = opened.add(NativeFile.openWrite(here(file)));
+            here = NativeFile.openWrite(here(file));
         } catch (IOException e) {
-            opened.closeAfter(e);
+            closeParts();
             throw e;
         }
     }
@@ -208,6 +207,14 @@ public final class ArrivingFile implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        opened.close();
+        try (here) {
+            closeParts();
+        }
+    }
+
+    private void closeParts() throws IOException {
+        for (NativeFile part : data.values()) {
+            part.close();
+        }
     }
 }

@@ -1,25 +1,25 @@
 package dev.stardust.hypervisor.machine;
 
-import dev.stardust.hypervisor.memory.SharedWindow;
-import java.nio.file.Files;
-import dev.stardust.hypervisor.virtio.pmem.PmemDevice;
-import dev.stardust.hypervisor.libc.Libc;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.hypervisor.boot.BootSpec;
+import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.libc.OpenFlags;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.memory.PluggedBlocks;
+import dev.stardust.hypervisor.memory.SharedWindow;
 import dev.stardust.hypervisor.platform.HotplugController;
 import dev.stardust.hypervisor.ratelimit.RateLimit;
 import dev.stardust.hypervisor.virtio.MmioTransport;
 import dev.stardust.hypervisor.virtio.TestChain;
 import dev.stardust.hypervisor.virtio.mem.HostileMemory;
+import dev.stardust.hypervisor.virtio.pmem.PmemDevice;
 import dev.stardust.hypervisor.virtio.rng.RngDevice;
-import dev.stardust.hypervisor.libc.OpenFlags;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -119,19 +119,21 @@ class KvmHotplugTest {
         assertEquals(page(2), held.nextSet(page(1)));
     }
 
-    @Test void guestReadsASharedWindowButCannotWriteIt() throws Exception {
-SharedWindow window = new SharedWindow(REGION, 2 * BLOCK);
-int fd = Libc.open(Files.write(dir.resolve("layer"), new byte[] {42}).toString(), OpenFlags.READ_ONLY);
-window.map(0, 4096, fd, 0);
-Libc.C.close(fd);
-hotplug.addDevice(0, new DevicePart("dax", new PmemDevice(window)));
-assertEquals(List.of(42, 0, -1), Stream.of(0, 1, 2).map(this::writeAndRead).toList());
-assertEquals(List.of(), machine.addedMemory());
-assertTrue(hotplug.remove("dax", Duration.ZERO));
-assertEquals(-1, writeAndRead(0));
-}
+    @Test
+    void guestReadsASharedWindowButCannotWriteIt() throws Exception {
+        SharedWindow window = new SharedWindow(REGION, 2 * BLOCK);
+        int fd = Libc.open(Files.write(dir.resolve("layer"), new byte[] {42}).toString(), OpenFlags.READ_ONLY);
+        window.map(0, 4096, fd, 0);
+        Libc.C.close(fd);
+        hotplug.addDevice(0, new DevicePart("dax", new PmemDevice(window)));
+        assertEquals(
+                List.of(42, 0, -1), Stream.of(0, 1, 2).map(this::writeAndRead).toList());
+        assertEquals(List.of(), machine.addedMemory());
+        assertTrue(hotplug.remove("dax", Duration.ZERO));
+        assertEquals(-1, writeAndRead(0));
+    }
 
-@Test
+    @Test
     void unpluggingLosesNoWriteToANeighbouringBlock() {
         plugThreeBlocks();
         offer(1, 1, 1);

@@ -27,7 +27,6 @@ import org.slf4j.LoggerFactory;
 public final class DaxWindows implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DaxWindows.class);
     private static final long GIB = 1L << 30;
-    
 
     private final LayerFiles files;
     private final VmDirectories directories;
@@ -97,7 +96,8 @@ public final class DaxWindows implements AutoCloseable {
     /** Returns whether completing the files needs a download that a VM should not wait for. */
     private boolean isRemote(LayerParts layers) throws IOException {
         Manifest extents = layers.extents(files.incomplete(layers));
-        long bytes = 0; long limit = lazyMemory.maxAwaitedLayerBytes();
+        long bytes = 0;
+        long limit = lazyMemory.maxAwaitedLayerBytes();
         for (int i = 0; i < extents.count() && bytes <= limit; i++) {
             bytes += chunks.has(extents.id(i)) ? 0 : extents.length(i);
         }

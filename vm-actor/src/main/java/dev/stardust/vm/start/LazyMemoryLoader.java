@@ -38,7 +38,7 @@ public final class LazyMemoryLoader implements AutoCloseable {
     /** A VM that has its own worker anyway benefits from lazy loading at a size that is smaller by this factor. */
     private static final int ALONE_DIVISOR = 8;
 
-private static final long MAX_AWAITED_LAYER_BYTES = 32 << 20;
+    private static final long MAX_AWAITED_LAYER_BYTES = 32 << 20;
 
     private final ChunkTier chunks;
     private final PrefetchLists prefetchLists;
@@ -71,9 +71,11 @@ private static final long MAX_AWAITED_LAYER_BYTES = 32 << 20;
     }
 
     /** Returns how many missing bytes of its image layers a VM waits for, to avoid a dedicated worker. */
-long maxAwaitedLayerBytes() { return Math.min(MAX_AWAITED_LAYER_BYTES, leastBytes / ALONE_DIVISOR); }
+    long maxAwaitedLayerBytes() {
+        return Math.min(MAX_AWAITED_LAYER_BYTES, leastBytes / ALONE_DIVISOR);
+    }
 
-static Path arriving(Path whole) {
+    static Path arriving(Path whole) {
         return Path.of(whole + ArrivingFile.END);
     }
 

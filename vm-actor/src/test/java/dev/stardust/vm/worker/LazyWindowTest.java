@@ -1,80 +1,95 @@
 package dev.stardust.vm.worker;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import java.util.Random;
 import static org.junit.jupiter.api.Assertions.assertThrows;
-import dev.stardust.chunk.store.ChunkStore;
-import dev.stardust.chunk.arrival.MemoryArrival;
-import org.junit.jupiter.api.Timeout;
-import java.io.IOException;
-import java.nio.file.Files;
-import org.junit.jupiter.api.Test;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.stardust.chunk.arrival.ArrivingFile;
-import java.util.List;
-import dev.stardust.vm.driver.DaxWindow;
+import dev.stardust.chunk.arrival.MemoryArrival;
 import dev.stardust.chunk.chunk.Blake3;
-import java.nio.file.Path;
-import dev.stardust.chunk.store.NativeFile;
-import java.nio.ByteBuffer;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
-import org.junit.jupiter.api.io.TempDir;
+import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.hypervisor.memory.SharedWindow;
-import java.util.ArrayList;
+import dev.stardust.vm.driver.DaxWindow;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
 /** Loads a window of two files with gaps through the native loader that both hypervisors use. */
 @Timeout(60)
 class LazyWindowTest {
-private static final int PIECE = 64 << 10;
-private static final int BYTES = 2 << 20;
+    private static final int PIECE = 64 << 10;
+    private static final int BYTES = 2 << 20;
 
-@Test void readerGetsEachPieceBeforeTheRestIsLoaded(@TempDir Path directory) throws Exception {
-byte[] content = new byte[PIECE];
-new Random(1).nextBytes(content);
-ChunkId id = Blake3.hash(content);
-Manifest extents = Manifest.builder(BYTES).add(PIECE, PIECE, id).add(9L * PIECE, PIECE, id).build();
-List<ArrivingFile.Part> parts = new ArrayList<>();
-List<DaxWindow.Part> mapped = new ArrayList<>();
-for (long offset : List.of(0L, 8L * PIECE)) {
-Path file = Files.write(directory.resolve("layer " + offset), new byte[2 * PIECE]);
-parts.add(new ArrivingFile.Part(offset, file, directory.resolve("whole-" + offset)));
-mapped.add(new DaxWindow.Part(offset, 2L * PIECE, file.toString()));
-}
-Path name = directory.resolve("layers");
-DaxWindow files = new DaxWindow(0, BYTES, mapped, ArrivingFile.here(name).toString());
-Path reader = Files.createDirectory(DaxWindow.readerDirectory(directory));
-Files.createFile(ArrivingFile.wanted(reader));
-try (ChunkStore store = ChunkStore.open(directory.resolve("store")); SharedWindow window = new SharedWindow(0, BYTES)) {
-store.put(id, ByteBuffer.wrap(content));
-ArrivingFile.create(name, parts, extents, store);
-if (!ArrivingRam.isPossible()) {
-System.out.println("LazyWindowTest: without /dev/userfaultfd, only the error is tested");
-assertThrows(IOException.class, () -> new ArrivingRam(window, files, directory, false));
-return;
-}
-window.loadLazily(new ArrivingRam(window, files, directory, false));
-try (MemoryArrival arrival = new MemoryArrival(name, parts, extents, store, Duration.ofHours(1), new Silent())) {
-arrival.add(reader);
-arrival.start();
-assertArrayEquals(content, read(window, 9, directory));
-assertArrayEquals(new byte[PIECE], read(window, 4, directory));
-assertArrayEquals(new byte[2 * PIECE], Files.readAllBytes(parts.get(0).file()));
-assertArrayEquals(content, read(window, 1, directory));
-arrival.whole().join();
-assertTrue(parts.stream().map(ArrivingFile.Part::whole).allMatch(Files::exists));
-}}}
+    @Test
+    void readerGetsEachPieceBeforeTheRestIsLoaded(@TempDir Path directory) throws Exception {
+        byte[] content = new byte[PIECE];
+        new Random(1).nextBytes(content);
+        ChunkId id = Blake3.hash(content);
+        Manifest extents = Manifest.builder(BYTES)
+                .add(PIECE, PIECE, id)
+                .add(9L * PIECE, PIECE, id)
+                .build();
+        List<ArrivingFile.Part> parts = new ArrayList<>();
+        List<DaxWindow.Part> mapped = new ArrayList<>();
+        for (long offset : List.of(0L, 8L * PIECE)) {
+            Path file = Files.write(directory.resolve("layer " + offset), new byte[2 * PIECE]);
+            parts.add(new ArrivingFile.Part(offset, file, directory.resolve("whole-" + offset)));
+            mapped.add(new DaxWindow.Part(offset, 2L * PIECE, file.toString()));
+        }
+        Path name = directory.resolve("layers");
+        DaxWindow files =
+                new DaxWindow(0, BYTES, mapped, ArrivingFile.here(name).toString());
+        Path reader = Files.createDirectory(DaxWindow.readerDirectory(directory));
+        Files.createFile(ArrivingFile.wanted(reader));
+        try (ChunkStore store = ChunkStore.open(directory.resolve("store"));
+                SharedWindow window = new SharedWindow(0, BYTES)) {
+            store.put(id, ByteBuffer.wrap(content));
+            ArrivingFile.create(name, parts, extents, store);
+            if (!ArrivingRam.isPossible()) {
+                System.out.println("LazyWindowTest: without /dev/userfaultfd, only the error is tested");
+                assertThrows(IOException.class, () -> new ArrivingRam(window, files, directory, false));
+                return;
+            }
+            window.loadLazily(new ArrivingRam(window, files, directory, false));
+            try (MemoryArrival arrival =
+                    new MemoryArrival(name, parts, extents, store, Duration.ofHours(1), new Silent())) {
+                arrival.add(reader);
+                arrival.start();
+                assertArrayEquals(content, read(window, 9, directory));
+                assertArrayEquals(new byte[PIECE], read(window, 4, directory));
+                assertArrayEquals(
+                        new byte[2 * PIECE], Files.readAllBytes(parts.get(0).file()));
+                assertArrayEquals(content, read(window, 1, directory));
+                arrival.whole().join();
+                assertTrue(parts.stream().map(ArrivingFile.Part::whole).allMatch(Files::exists));
+            }
+        }
+    }
 
-/** Reads in a system call, because a Java thread that waits for a page would block the loader's safepoints. */
-private static byte[] read(SharedWindow window, long piece, Path directory) throws IOException {
-try (NativeFile copy = NativeFile.create(directory.resolve("piece-" + piece))) {
-copy.write(0, window.region().address() + piece * PIECE, PIECE);
-return Files.readAllBytes(copy.path());
-}}
+    /** Reads in a system call, because a Java thread that waits for a page would block the loader's safepoints. */
+    private static byte[] read(SharedWindow window, long piece, Path directory) throws IOException {
+        try (NativeFile copy = NativeFile.create(directory.resolve("piece-" + piece))) {
+            copy.write(0, window.region().address() + piece * PIECE, PIECE);
+            return Files.readAllBytes(copy.path());
+        }
+    }
 
-private static final class Silent implements MemoryArrival.Listener {
-@Override public void touched(int[] pieces) {}
+    private static final class Silent implements MemoryArrival.Listener {
+        @Override
+        public void touched(int[] pieces) {}
 
-@Override public void isLate(Path reader, boolean late) {}
-}
+        @Override
+        public void isLate(Path reader, boolean late) {}
+    }
 }

@@ -1,6 +1,5 @@
 package dev.stardust.hypervisor.virtio.blk;
 
-import dev.stardust.hypervisor.memory.SharedWindow;
 import static dev.stardust.hypervisor.virtio.blk.BlockGuest.*;
 import static dev.stardust.hypervisor.virtio.blk.BlockRequest.*;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
@@ -9,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.hypervisor.memory.GuestMemory;
+import dev.stardust.hypervisor.memory.SharedWindow;
 import dev.stardust.hypervisor.ratelimit.RateLimit;
 import dev.stardust.hypervisor.virtio.TestGuest;
 import java.io.IOException;
@@ -276,17 +276,20 @@ class BlockDeviceTest {
         assertThrows(IllegalArgumentException.class, () -> new BlockSettings("a", false, 65, RateLimit.NONE));
     }
 
-@Test void deviceReadsASharedWindowButNeverWritesIt() {
-long address = 1L << 33;
-try (SharedWindow window = new SharedWindow(address, 4096); BlockGuest mapping = new BlockGuest(new BlockSettings("disk", false, 1, RateLimit.NONE)).started()) {
-mapping.memory.addWindow(window);
-mapping.prepare(0, BlockRequest.T_OUT, 0, 512);
-mapping.driver.descriptor(1, address, 512, TestGuest.NEXT, 2);
-mapping.driver.submit(0);
-assertArrayEquals(new byte[512], Arrays.copyOf(mapping.disk.bytes(), 512));
-mapping.prepare(0, BlockRequest.T_IN, 1, 512);
-mapping.driver.descriptor(1, address, 512, TestGuest.NEXT | TestGuest.WRITE, 2);
-mapping.driver.submit(0);
-assertTrue(mapping.driver.faults().get(0).contains("not in RAM"));
-}}
+    @Test
+    void deviceReadsASharedWindowButNeverWritesIt() {
+        long address = 1L << 33;
+        try (SharedWindow window = new SharedWindow(address, 4096);
+                BlockGuest mapping = new BlockGuest(new BlockSettings("disk", false, 1, RateLimit.NONE)).started()) {
+            mapping.memory.addWindow(window);
+            mapping.prepare(0, BlockRequest.T_OUT, 0, 512);
+            mapping.driver.descriptor(1, address, 512, TestGuest.NEXT, 2);
+            mapping.driver.submit(0);
+            assertArrayEquals(new byte[512], Arrays.copyOf(mapping.disk.bytes(), 512));
+            mapping.prepare(0, BlockRequest.T_IN, 1, 512);
+            mapping.driver.descriptor(1, address, 512, TestGuest.NEXT | TestGuest.WRITE, 2);
+            mapping.driver.submit(0);
+            assertTrue(mapping.driver.faults().get(0).contains("not in RAM"));
+        }
+    }
 }
