@@ -1,6 +1,7 @@
 #define _GNU_SOURCE
 #include "filesystems.h"
 
+#include "layers.h"
 #include "persistent/persistent.h"
 #include "poll.h"
 
@@ -27,16 +28,18 @@ static struct timer deadline = {.fire = let_go};
 
 /* Freezes a mount, or skips one that cannot be frozen. Returns false and sets errno on failure. */
 static bool freeze(const struct mntent *mount) {
-    if (strncmp(mount->mnt_fsname, "/dev/", 5) != 0 || hasmntopt(mount, "ro") != NULL || count == MAX_FROZEN) {
+    /* An overlay cannot be frozen, but the file system under it can. */
+    bool layered = layers_disk() != NULL && strcmp(mount->mnt_dir, "/") == 0;
+    if ((!layered && (strncmp(mount->mnt_fsname, "/dev/", 5) != 0 || hasmntopt(mount, "ro") != NULL)) || count == MAX_FROZEN) {
         return true;
     }
     /* Persistent memory has no pending writes, and its service freezes it at times of its own. */
     if (persistent_is_wanted() && strcmp(mount->mnt_fsname, PERSISTENT_DEVICE) == 0) {
         return true;
     }
-    int fd = open(mount->mnt_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = layered ? layers_open_writable() : open(mount->mnt_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) {
-        return errno == ENOTDIR || errno == ENOENT;
+        return layered ? errno == EROFS : errno == ENOTDIR || errno == ENOENT;
     }
     if (ioctl(fd, FIFREEZE, 0) < 0) {
         /* Already frozen through another mount, or the file system does not support freezing. */

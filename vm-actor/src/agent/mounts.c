@@ -3,6 +3,7 @@
 
 #include "copyup.h"
 #include "folders.h"
+#include "layers.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -140,5 +141,6 @@ void mounts_end(void) {
     if (mount(NULL, "/", NULL, MS_REMOUNT | MS_RDONLY, NULL) < 0) {
         dprintf(2, "stardust-agent: cannot make the root read-only: %s\n", strerror(errno));
     }
+    layers_end();
     sync();
 }

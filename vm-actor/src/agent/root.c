@@ -5,6 +5,7 @@
 #include "cmdline.h"
 #include "deferred.h"
 #include "grow.h"
+#include "layers.h"
 #include "modules.h"
 #include "options.h"
 #include "persistent/persistent.h"
@@ -40,6 +41,17 @@ static bool wait_for(const char *which) {
     return true;
 }
 
+static bool mount_plain(const char *type, unsigned long bits, const char *options) {
+    int failed = mount(path, new_root, type, bits, options);
+    if (failed < 0 && (errno == EACCES || errno == EROFS)) {
+        failed = mount(path, new_root, type, bits | MS_RDONLY, options); /* Read-only, such as squashfs or a CD. */
+    }
+    if (failed < 0) {
+        dprintf(2, "stardust-agent: cannot mount %s as %s: %s\n", path, type, strerror(errno));
+    }
+    return failed == 0;
+}
+
 bool root_mount(void) {
     const char *which = cmdline_word("stardust.root");
     const char *type = cmdline_word("stardust.rootfstype");
@@ -64,21 +76,20 @@ bool root_mount(void) {
     unsigned long bits = options_read(flags == NULL ? "" : flags, 0, left);
     bits |= cmdline_word("stardust.ro") != NULL ? MS_RDONLY : 0;
     mkdir(new_root, 0755);
-    int failed = mount(path, new_root, type, bits, left);
-    if (failed < 0 && (errno == EACCES || errno == EROFS)) {
-        failed = mount(path, new_root, type, bits | MS_RDONLY, left); /* Read-only, such as squashfs or a CD. */
-    }
-    if (failed < 0) {
-        dprintf(2, "stardust-agent: cannot mount %s as %s: %s\n", path, type, strerror(errno));
-    }
-    if (failed == 0 && !deferred_is_lazy()) {
+    bool mounted = layers_disk() != NULL ? layers_mount(new_root, bits, left) : mount_plain(type, bits, left);
+    if (mounted && !deferred_is_lazy()) {
         root_grow(new_root);
     }
-    return failed == 0;
+    return mounted;
 }
 
 void root_grow(const char *mount_point) {
-    if (cmdline_word("stardust.grow") != NULL) {
+    if (cmdline_word("stardust.grow") == NULL) {
+        return;
+    }
+    if (layers_disk() != NULL) {
+        layers_grow();
+    } else {
         grow(path, mount_point);
     }
 }

@@ -4,6 +4,7 @@
 
 #include "../blocks.h"
 #include "../grow.h"
+#include "../layers.h"
 #include "../sysfs.h"
 #include "mmio.h"
 #include "storage.h"
@@ -47,12 +48,26 @@ static void grow_mount(const struct mount *target) {
     }
 }
 
+static void grow_layered(void) {
+    int error;
+    do {
+        error = layers_grow();
+    } while (error == EBUSY && job_wait("/block/"));
+    if (error != 0) {
+        job_exit(0, "the root file system was not grown: %s. Restart the VM to grow it", strerror(error));
+    }
+}
+
 void disk_grow(const struct frame *frame) {
     disk_await(frame);
     while (strtoull(sysfs_read("/sys/class/block/%s/size", basename(disk)), NULL, 10) < number_field(frame, T_SIZE, 0) / SECTOR_BYTES) {
         if (!job_wait("/block/")) {
             job_exit(ETIMEDOUT, "the guest did not notice the new size of %s. Restart the VM to use it", disk);
         }
+    }
+    if (layers_disk() != NULL && strcmp(layers_disk(), disk) == 0) {
+        grow_layered();
+        return;
     }
     struct storage storage = {.disk = disk};
     storage_identify(&storage, NULL);

@@ -13,6 +13,7 @@ import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.compress.archivers.tar.TarConstants;
@@ -46,11 +47,24 @@ public final class ContainerArchive {
     }
 
     static Path write(Path file, String config, MoreFiles more) throws IOException {
-        byte[] layer = layer(more);
+        return write(file, config, List.of(layer(more)));
+    }
+
+    /** Writes an image of these tars, lowest first. */
+    static Path write(Path file, String config, List<byte[]> layers) throws IOException {
+        List<String> names = IntStream.range(0, layers.size())
+                .mapToObj(i -> "layer-" + i + ".tar")
+                .toList();
         ObjectMapper json = new ObjectMapper();
         ObjectNode all = json.createObjectNode().put("os", "linux").put("architecture", "amd64");
         all.set("config", json.readTree(config));
-        all.set("rootfs", json.valueToTree(Map.of("type", "layers", "diff_ids", List.of("sha256:" + sha256(layer)))));
+        all.set(
+                "rootfs",
+                json.valueToTree(Map.of(
+                        "type",
+                        "layers",
+                        "diff_ids",
+                        layers.stream().map(layer -> "sha256:" + sha256(layer)).toList())));
         String name = file.getFileName().toString().split("\\.")[0];
         try (OutputStream out = Files.newOutputStream(file);
                 TarArchiveOutputStream tar = new TarArchiveOutputStream(out)) {
@@ -64,14 +78,17 @@ public final class ContainerArchive {
                             "RepoTags",
                             List.of("localhost/" + name + ":latest"),
                             "Layers",
-                            List.of("layer.tar")))));
+                            names))));
             put(tar, "config.json", TEXT, json.writeValueAsBytes(all));
-            put(tar, "layer.tar", TEXT, layer);
+            for (int i = 0; i < layers.size(); i++) {
+                put(tar, names.get(i), TEXT, layers.get(i));
+            }
         }
         return file;
     }
 
-    private static byte[] layer(MoreFiles more) throws IOException {
+    /** Returns the layer with busybox. */
+    static byte[] layer(MoreFiles more) throws IOException {
         ByteArrayOutputStream layer = new ByteArrayOutputStream();
         try (TarArchiveOutputStream tar = new TarArchiveOutputStream(layer)) {
             for (String folder : FOLDERS.split(" ")) {

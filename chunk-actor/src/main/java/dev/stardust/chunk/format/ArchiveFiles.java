@@ -2,19 +2,21 @@ package dev.stardust.chunk.format;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 
 /**
- * Gives access by name to the files of a container image archive, which is either a directory or a tar. A tar is
- * unpacked into a temporary file.
+ * Gives access by name to the files of a container image archive, which is either a directory or a tar. A compressed
+ * tar is unpacked into a temporary file.
  */
 final class ArchiveFiles implements AutoCloseable {
     /** The top-level names in OCI layouts and in archives that docker, podman and skopeo save. */
@@ -25,12 +27,14 @@ final class ArchiveFiles implements AutoCloseable {
     private static final int MAX_FILES = 100_000;
     private static final int MAX_JSON_BYTES = 4 << 20;
 
-    /** The directory of the files; null if they are in the spool. */
+    /** The directory of the files; null if they are in a tar. */
     private final Path folder;
 
     private final Spool spool;
 
-    private final Map<String, Spool.Range> ranges = new HashMap<>();
+    private final Map<String, Supplier<InputStream>> ranges = new HashMap<>();
+    /** An uncompressed tar, whose files are read in place; otherwise null. */
+    private ImageFile plain;
 
     private ArchiveFiles(Path folder, Spool spool) {
         this.folder = folder;
@@ -55,10 +59,23 @@ final class ArchiveFiles implements AutoCloseable {
 
     /** Unpacks a tar. The spool is closed with this. */
     static ArchiveFiles ofTar(String name, InputStream tar, Spool spool) throws IOException {
+        return index(new ArchiveFiles(null, spool), name, new CheckedTar(tar, StandardCharsets.ISO_8859_1), null);
+    }
+
+    /** Opens an uncompressed tar, and reads only its headers. The spool is closed with this. */
+    static ArchiveFiles ofPlainTar(Path tar, Spool spool) throws IOException {
         ArchiveFiles files = new ArchiveFiles(null, spool);
-        CheckedTar in = new CheckedTar(tar, StandardCharsets.ISO_8859_1);
+        files.plain = new ImageFile(tar);
+        SeekingTar seeking = new SeekingTar(
+                (offset, length) -> files.plain.read(offset, length, ByteOrder.BIG_ENDIAN), files.plain.size());
+        return index(files, tar.toString(), seeking.reader(), seeking);
+    }
+
+    private static ArchiveFiles index(ArchiveFiles files, String name, CheckedTar in, SeekingTar seeking)
+            throws IOException {
         try {
-            for (TarArchiveEntry e = in.getNextEntry(); e != null; e = in.getNextEntry()) {
+            TarArchiveEntry e;
+            while ((e = seeking == null ? in.getNextEntry() : seeking.next()) != null) {
                 if (files.ranges.size() > MAX_FILES) {
                     throw new BadArchiveException("the archive has more than " + MAX_FILES + " files");
                 }
@@ -67,12 +84,14 @@ final class ArchiveFiles implements AutoCloseable {
                     // Identical layers may be stored as links to each other.
                     String link = FileNames.ofLatin1(e.getLinkName());
                     String target = e.isLink() ? MergedTree.normal(link) : sibling(path, link);
-                    Spool.Range range = files.ranges.get(target);
+                    Supplier<InputStream> range = files.ranges.get(target);
                     if (range != null) {
                         files.ranges.put(path, range);
                     }
                 } else if (e.isFile()) {
-                    files.ranges.put(path, spool.append(in));
+                    files.ranges.put(
+                            path,
+                            seeking == null || e.isSparse() ? files.spool.append(in)::open : seeking.contentForLater());
                 }
                 if (IMAGE_INDEX.matcher(path).matches()) {
                     in.allowMissingEndMarker(); // The index names every file that is needed.
@@ -80,10 +99,10 @@ final class ArchiveFiles implements AutoCloseable {
             }
             in.verifyRest();
         } catch (BadArchiveException e) {
-            spool.close();
+            files.close();
             throw new BadArchiveException(name + ": " + e.getMessage(), e);
         } catch (IOException | IllegalArgumentException e) {
-            spool.close();
+            files.close();
             throw new BadArchiveException(
                     name + " is damaged at byte " + in.getBytesRead() + ": " + e.getMessage() + ". "
                             + ImageFile.COPY_AGAIN,
@@ -119,7 +138,7 @@ final class ArchiveFiles implements AutoCloseable {
         if (folder != null) {
             return Files.newInputStream(inFolder(name), LinkOption.NOFOLLOW_LINKS);
         }
-        return ranges.get(name).open();
+        return ranges.get(name).get();
     }
 
     /** Reads a whole JSON file, such as a manifest. */
@@ -140,6 +159,9 @@ final class ArchiveFiles implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
+        if (plain != null) {
+            plain.close();
+        }
         if (spool != null) {
             spool.close();
         }

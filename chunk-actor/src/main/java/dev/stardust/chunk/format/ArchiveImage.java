@@ -1,5 +1,6 @@
 package dev.stardust.chunk.format;
 
+import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -90,7 +91,7 @@ public final class ArchiveImage {
         }
     }
 
-    private static boolean isOfImage(Path archive) throws IOException {
+    static boolean isOfImage(Path archive) throws IOException {
         try (InputStream tar = open(archive)) {
             return ArchiveFiles.isOfImage(tar);
         } catch (IllegalArgumentException | IOException e) {
@@ -98,9 +99,12 @@ public final class ArchiveImage {
         }
     }
 
-    private static ArchiveFiles unpacked(Path archive, Path folder) throws IOException {
+    static ArchiveFiles unpacked(Path archive, Path folder) throws IOException {
         try (InputStream tar = open(archive)) {
-            return ArchiveFiles.ofTar(archive.toString(), tar, new Spool(folder, MAX_BYTES));
+            Spool spool = new Spool(folder, MAX_BYTES);
+            return tar instanceof BufferedInputStream
+                    ? ArchiveFiles.ofPlainTar(archive, spool)
+                    : ArchiveFiles.ofTar(archive.toString(), tar, spool);
         }
     }
 

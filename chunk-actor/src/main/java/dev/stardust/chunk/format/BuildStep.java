@@ -34,6 +34,16 @@ public record BuildStep(String made, String by, String comment) {
         return steps;
     }
 
+    /** Returns a history that ends with this step, without the oldest steps beyond the limits. Internal: not part of the supported API. */
+    public List<BuildStep> after(List<BuildStep> earlier) {
+        List<BuildStep> steps = new ArrayList<>(earlier);
+        steps.add(this);
+        while (steps.size() > MAX_STEPS || steps.toString().getBytes(StandardCharsets.UTF_8).length > MAX_BYTES) {
+            steps.remove(0);
+        }
+        return steps;
+    }
+
     private static String text(JsonNode step, String field) {
         String text = step.path(field).asText("").strip();
         return text.isEmpty() ? null : text.substring(0, Math.min(text.length(), MAX_TEXT));

@@ -34,7 +34,7 @@ final class ContainerImage {
      * @param packed SHA-256 of the file in hex, empty if it is not known
      * @param unpacked SHA-256 of the tar in hex, empty if it is not known
      */
-    private record Layer(String file, String packed, String unpacked) {}
+    record Layer(String file, String packed, String unpacked) {}
 
     /**
      * An image's layers and configuration.
@@ -42,7 +42,7 @@ final class ContainerImage {
      * @param layers lowest first
      * @param config the configuration's JSON
      */
-    private record Parts(List<Layer> layers, JsonNode config) {}
+    record Parts(List<Layer> layers, JsonNode config) {}
 
     /**
      * Applies all layers to a tree.
@@ -50,6 +50,15 @@ final class ContainerImage {
      * @return the image's run configuration and build history
      */
     ContainerConfig applyTo(TarLayer tree) throws IOException {
+        Parts parts = parts();
+        ContainerConfig config = config(parts);
+        for (Layer layer : parts.layers()) {
+            apply(layer, tree);
+        }
+        return config;
+    }
+
+    Parts parts() throws IOException {
         boolean layout = files.has("oci-layout");
         if (!layout && !files.has("manifest.json")) {
             throw new BadArchiveException(
@@ -60,15 +69,15 @@ final class ContainerImage {
             throw new BadArchiveException(
                     name + " has " + parts.layers().size() + " layers, but the limit is " + MAX_LAYERS);
         }
-        ContainerConfig config =
-                ContainerConfig.of(name, parts.config().path("config")).builtIn(BuildStep.of(parts.config()));
-        for (Layer layer : parts.layers()) {
-            apply(layer, tree);
-        }
-        return config;
+        return parts;
     }
 
-    private void apply(Layer layer, TarLayer tree) throws IOException {
+    ContainerConfig config(Parts parts) throws BadArchiveException {
+        return ContainerConfig.of(name, parts.config().path("config")).builtIn(BuildStep.of(parts.config()));
+    }
+
+    /** Applies one layer, and returns the SHA-256 of its tar. */
+    String apply(Layer layer, TarLayer tree) throws IOException {
         String what = name + ", layer " + layer.file();
         DigestInputStream packed = new DigestInputStream(files.open(layer.file()), Sha256.begin());
         try (InputStream unpackedStream = Compressed.unpacked(packed)) {
@@ -80,15 +89,16 @@ final class ContainerImage {
             unpacked.transferTo(OutputStream.nullOutputStream());
             packed.transferTo(OutputStream.nullOutputStream());
             check(what, layer.packed(), packed);
-            check(what, layer.unpacked(), unpacked);
+            return check(what, layer.unpacked(), unpacked);
         }
     }
 
-    private static void check(String what, String expected, DigestInputStream read) throws BadArchiveException {
+    private static String check(String what, String expected, DigestInputStream read) throws BadArchiveException {
         String found = Sha256.end(read.getMessageDigest());
         if (!expected.isEmpty() && !expected.equals(found)) {
             throw new BadArchiveException(what + " is damaged: its SHA-256 is " + found + ", not " + expected);
         }
+        return found;
     }
 
     private Parts ofLayout() throws IOException {

@@ -73,6 +73,13 @@ public final class DiskFile implements DiskData {
         return open(copy, null, name, folder);
     }
 
+    /** Opens a temporary file system that {@link Ext4} has just created. */
+    static DiskFile ofCreated(Path image) throws IOException {
+        DiskFile disk = new DiskFile(image.toString(), RawFile.open(image), image, true, null);
+        disk.createdFromFiles = true;
+        return disk;
+    }
+
     /** Opens {@code file}, which is deleted after use unless it is the user's {@code source}. */
     private static DiskFile open(Path file, Path source, String name, Path folder) throws IOException {
         Path current = file;

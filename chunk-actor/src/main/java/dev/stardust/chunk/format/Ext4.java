@@ -59,7 +59,7 @@ public final class Ext4 {
     static List<String> command(Path folder, Path image, Size size, Shape shape) throws IOException {
         // A disk with an explicit size is meant to be filled, so it gets at least mke2fs's default number of inodes.
         long inodes = Math.max(size.inodes + size.inodes / 8 + SPARE_INODES, shape.sizeBytes() / BYTES_PER_INODE);
-        long bytes = size.bytes + size.bytes / 16 + inodes * INODE_BYTES + EXTRA_BYTES;
+        long bytes = size.bytes + size.bytes / 16 + inodes * INODE_BYTES + size.extraBytes;
         if (shape.sizeBytes() != 0) {
             if (shape.sizeBytes() < bytes) {
                 throw new IOException("the files need a disk of at least " + mib(bytes) + " MiB");
@@ -89,8 +89,17 @@ public final class Ext4 {
 
     /** Sums the space and inodes that files need. */
     static final class Size {
+        private final long extraBytes;
         private long bytes;
         private long inodes;
+
+        Size() {
+            this(EXTRA_BYTES);
+        }
+
+        Size(long extraBytes) {
+            this.extraBytes = extraBytes;
+        }
 
         /**
          * Adds a file.

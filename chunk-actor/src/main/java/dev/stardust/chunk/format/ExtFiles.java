@@ -14,12 +14,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
-import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -46,7 +45,8 @@ public final class ExtFiles {
 
     private static final Pattern TIME = Pattern.compile(" *mtime: 0x([0-9a-f]{8})(?::([0-9a-f]{8}))? .*");
     private static final Pattern CHANGED = Pattern.compile(" *ctime: 0x([0-9a-f:]{8,17}) .*");
-    private static final Pattern DEVICE = Pattern.compile("Device major/minor number: ([0-9]+):([0-9]+) .*");
+    private static final Pattern DEVICE =
+            Pattern.compile("(?:\\(New-style\\) )?Device major/minor number: ([0-9]+):([0-9]+) .*");
     private static final Pattern TARGET = Pattern.compile("Fast link dest: \"(.*)\"");
     private static final String XATTRS = "Extended attributes:";
     private static final Pattern XATTR = Pattern.compile(" +([A-Za-z0-9_.:@-]+) \\([0-9]+\\).*");
@@ -60,7 +60,6 @@ public final class ExtFiles {
     private final Map<Long, FileNode> nodes = new LinkedHashMap<>();
     private final Map<Long, Long> sizes = new LinkedHashMap<>();
     private int names;
-    private long pathCharacters;
 
     private ExtFiles(String image, Path folder, int mostFiles) {
         this.mostFiles = mostFiles;
@@ -75,7 +74,7 @@ public final class ExtFiles {
      * @throws BadArchiveException if the image has no such file system, or a damaged one
      */
     public static void writeTar(Path image, Path folder, OutputStream to) throws IOException {
-        MergedTree tree = new ExtFiles(image.toString(), folder, MAX_FILES).read();
+        MergedTree tree = new ExtFiles(image.toString(), folder, MAX_FILES).read(name -> true);
         FileNode root = tree.root();
         // mke2fs sets the root's time to the creation time. Clear it to make the tar reproducible.
         root.owned(root.mode(), root.uid(), root.gid(), 0);
@@ -100,39 +99,23 @@ public final class ExtFiles {
      * @throws BadArchiveException also if there are too many files for a node's memory
      */
     public static SortedMap<String, Stamp> stamps(Path image, long startByte, Path folder) throws IOException {
-        ExtFiles files = new ExtFiles(image + "?offset=" + startByte, folder, MOST_STAMPS);
-        files.readNames();
-        Map<FileNode, Stamp> stamps = new HashMap<>();
-        files.statAll((inode, line) -> {
-            FileNode node = files.nodes.get(inode);
-            Matcher changed = CHANGED.matcher(line);
-            if (changed.matches()) {
-                String mark = node.isDirectory()
-                        ? node.mode() + " " + node.uid() + " " + node.gid()
-                        : inode + " " + changed.group(1);
-                stamps.putIfAbsent(node, new Stamp(files.sizes.get(inode), mark));
-            }
-        });
-        SortedMap<String, Stamp> byPath = new TreeMap<>();
-        files.name("/", files.tree.root(), stamps, byPath);
-        return byPath;
+        return FileStamps.of(list(image, startByte, folder));
     }
 
-    private void name(String at, FileNode parent, Map<FileNode, Stamp> stamps, Map<String, Stamp> byPath)
-            throws BadArchiveException {
-        for (Map.Entry<String, FileNode.Child> child : parent.children().entrySet()) {
-            FileNode node = child.getValue().node();
-            String path = at + child.getKey() + (node.isDirectory() ? "/" : "");
-            pathCharacters += path.length();
-            if (pathCharacters > MOST_PATH_CHARACTERS) {
-                throw new BadArchiveException(
-                        "the file system's paths exceed the limit of " + MOST_PATH_CHARACTERS + " characters in total");
-            }
-            byPath.put(path, stamps.getOrDefault(node, new Stamp(0, "")));
-            if (node.isDirectory()) {
-                name(path, node, stamps, byPath);
-            }
-        }
+    /** Reads the tree without the content of its files, and with only the extended attributes that overlayfs follows. */
+    static FileNode list(Path image, long startByte, Path folder) throws IOException {
+        ExtFiles files = new ExtFiles(image + "?offset=" + startByte, folder, MOST_STAMPS);
+        files.readNames();
+        files.readXattrs(files.describe(), Overlay::affectsLookup);
+        files.nodes.forEach((inode, node) -> node.with(new Copied(files.copy(inode), files.sizes.get(inode))));
+        return files.tree.root();
+    }
+
+    /** Reads the tree for a layer. The content of its files is copied to {@code folder}. */
+    static FileNode extract(Path image, Path folder) throws IOException {
+        return new ExtFiles(image.toString(), folder, Erofs.MAX_FILES)
+                .read(name -> !Overlay.isPrivate(name) || Overlay.affectsLookup(name))
+                .root();
     }
 
     private void statAll(Answer answer) throws IOException {
@@ -153,7 +136,7 @@ public final class ExtFiles {
         }
     }
 
-    private MergedTree read() throws IOException {
+    private MergedTree read(Predicate<String> wantedXattrs) throws IOException {
         readNames();
         // mke2fs creates lost+found in every file system, and only e2fsck needs it.
         FileNode.Child lost = tree.root().children().get("lost+found");
@@ -163,7 +146,7 @@ public final class ExtFiles {
         }
         Map<Long, List<String>> xattrs = describe();
         copyContents();
-        readXattrs(xattrs);
+        readXattrs(xattrs, wantedXattrs);
         return tree;
     }
 
@@ -193,7 +176,7 @@ public final class ExtFiles {
 
     private void put(FileNode parent, String name, long inode, Matcher m, List<Long> folders)
             throws BadArchiveException {
-        Kind kind = kind(Integer.parseInt(m.group(2), 8));
+        Kind kind = Kind.ofMode(Integer.parseInt(m.group(2), 8));
         if (kind == null) {
             return; // A socket, which a tar cannot hold and which is useless without its process.
         }
@@ -225,18 +208,6 @@ public final class ExtFiles {
                 0);
     }
 
-    private static Kind kind(int mode) {
-        return switch (mode >> 12) {
-            case 1 -> Kind.FIFO;
-            case 2 -> Kind.CHARACTER_DEVICE;
-            case 4 -> Kind.DIRECTORY;
-            case 6 -> Kind.BLOCK_DEVICE;
-            case 8 -> Kind.REGULAR;
-            case 10 -> Kind.SYMLINK;
-            default -> null;
-        };
-    }
-
     /** Reads times, device numbers and link targets. Returns the names of the extended attributes. */
     private Map<Long, List<String>> describe() throws IOException {
         Map<Long, List<String>> xattrs = new LinkedHashMap<>();
@@ -246,7 +217,10 @@ public final class ExtFiles {
             Matcher device = DEVICE.matcher(line);
             Matcher target = TARGET.matcher(line);
             Matcher xattr = XATTR.matcher(line);
-            if (time.matches()) {
+            Matcher changed = CHANGED.matcher(line);
+            if (changed.matches() && node.version().isEmpty()) {
+                node.setVersion(inode + " " + changed.group(1));
+            } else if (time.matches()) {
                 // The two lowest bits of the extra field extend the seconds beyond 32 bits.
                 long epochs = time.group(2) == null ? 0 : Long.parseLong(time.group(2), 16) & 3;
                 node.owned(
@@ -314,9 +288,10 @@ public final class ExtFiles {
         }
     }
 
-    private void readXattrs(Map<Long, List<String>> names) throws IOException {
+    private void readXattrs(Map<Long, List<String>> names, Predicate<String> wanted) throws IOException {
         List<String> requests = new ArrayList<>();
         names.forEach((inode, all) -> {
+            all.removeIf(wanted.negate());
             Collections.sort(all);
             for (int i = 0; i < all.size(); i++) {
                 requests.add("ea_get -f \"" + copy(inode) + "." + i + "\" <" + inode + "> " + all.get(i));

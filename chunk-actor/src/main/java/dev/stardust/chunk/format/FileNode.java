@@ -9,17 +9,33 @@ import java.util.TreeMap;
 final class FileNode {
     /** Kinds of files, with the type bits of {@code st_mode}. */
     enum Kind {
-        DIRECTORY("d"),
-        REGULAR("f"),
-        SYMLINK("l"),
-        CHARACTER_DEVICE("c"),
-        BLOCK_DEVICE("b"),
-        FIFO("p");
+        DIRECTORY("d", 0040000),
+        REGULAR("f", 0100000),
+        SYMLINK("l", 0120000),
+        CHARACTER_DEVICE("c", 0020000),
+        BLOCK_DEVICE("b", 0060000),
+        FIFO("p", 0010000);
 
         private final String letter;
+        private final int modeBits;
 
-        Kind(String letter) {
+        Kind(String letter, int modeBits) {
             this.letter = letter;
+            this.modeBits = modeBits;
+        }
+
+        int modeBits() {
+            return modeBits;
+        }
+
+        /** Returns null for a socket or an invalid type. */
+        static Kind ofMode(int mode) {
+            for (Kind kind : values()) {
+                if (kind.modeBits == (mode & 0170000)) {
+                    return kind;
+                }
+            }
+            return null;
         }
 
         /** Returns the letter that {@code find -type} uses. */
@@ -55,6 +71,10 @@ final class FileNode {
     private int major;
 
     private int minor;
+    /** Whether this directory of a layer hides the entries of lower layers. */
+    private boolean opaque;
+    /** Identifies this state of the inode that the file was read from; empty for a file from a tar. */
+    private String version = "";
 
     FileNode(Kind kind) {
         this.kind = kind;
@@ -147,5 +167,58 @@ final class FileNode {
         owned(other.mode, other.uid, other.gid, other.modifiedS);
         xattrs.clear();
         xattrs.putAll(other.xattrs);
+    }
+
+    /** Returns a directory with this directory's metadata and no entries. */
+    FileNode emptyCopy() {
+        FileNode copy = new FileNode(Kind.DIRECTORY);
+        copy.copyMetadata(this);
+        return copy;
+    }
+
+    /** Returns null if there is no such entry, or if this is not a directory. */
+    FileNode child(String name) {
+        Child child = children == null ? null : children.get(name);
+        return child == null ? null : child.node();
+    }
+
+    /** Returns the file at a path below this directory, or null. Symbolic links are not followed. */
+    FileNode find(String path) {
+        FileNode node = this;
+        for (String name : path.split("/", -1)) {
+            if (node != null && !name.isEmpty()) {
+                node = node.child(name);
+            }
+        }
+        return node;
+    }
+
+    void put(String name, FileNode node) {
+        children.put(name, new Child(node, 0));
+    }
+
+    /** Returns overlayfs's marker for a deleted file, the character device 0:0. */
+    static FileNode whiteout() {
+        return new FileNode(Kind.CHARACTER_DEVICE).owned(0, 0, 0, 0);
+    }
+
+    boolean isWhiteout() {
+        return kind == Kind.CHARACTER_DEVICE && major == 0 && minor == 0;
+    }
+
+    boolean isOpaque() {
+        return opaque;
+    }
+
+    void setOpaque() {
+        opaque = true;
+    }
+
+    String version() {
+        return version;
+    }
+
+    void setVersion(String newVersion) {
+        version = newVersion;
     }
 }

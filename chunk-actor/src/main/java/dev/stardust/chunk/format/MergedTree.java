@@ -15,27 +15,36 @@ import java.util.Set;
  * An in-memory file tree to which container image layers are applied in order. Paths and symbolic links are resolved
  * inside the tree, so an archive cannot escape from it.
  */
-final class MergedTree {
-    private static final String WHITEOUT = ".wh.";
-    private static final String OPAQUE = ".wh..wh..opq";
-    private static final int MAX_LINKS = 40;
-    private static final int MAX_PATH = 4096;
+final class MergedTree implements TarLayer.Target {
+    static final String WHITEOUT = ".wh.";
+    static final String OPAQUE = ".wh..wh..opq";
+    static final int MAX_LINKS = 40;
+    static final int MAX_PATH = 4096;
 
     /** The nesting limit. Through symbolic links, a path can be deeper than any path in the archive. */
-    private static final int MAX_DEPTH = 1024;
+    static final int MAX_DEPTH = 1024;
 
-    private static final int MAX_NAME = 255;
+    static final int MAX_NAME = 255;
 
-    private final FileNode root = new FileNode(Kind.DIRECTORY);
+    private final FileNode root;
     private int layer;
     private long files = 1;
+
+    MergedTree() {
+        this(new FileNode(Kind.DIRECTORY));
+    }
+
+    MergedTree(FileNode root) {
+        this.root = root;
+    }
 
     FileNode root() {
         return root;
     }
 
     /** Returns the number of entries added so far. */
-    long files() {
+    @Override
+    public long files() {
         return files;
     }
 
@@ -71,7 +80,8 @@ final class MergedTree {
     }
 
     /** Starts the next layer. */
-    void nextLayer() {
+    @Override
+    public void nextLayer() {
         layer++;
     }
 
@@ -109,7 +119,8 @@ final class MergedTree {
     /**
      * Adds or replaces a file, creating missing parent directories. A whiteout removes files of lower layers instead.
      */
-    void put(String path, FileNode node) throws BadArchiveException {
+    @Override
+    public void put(String path, FileNode node) throws BadArchiveException {
         List<String> parts = parts(path);
         if (parts.isEmpty()) {
             if (!node.isDirectory()) {
@@ -144,7 +155,8 @@ final class MergedTree {
     }
 
     /** Adds a hard link to an existing file. */
-    void link(String path, String target) throws BadArchiveException {
+    @Override
+    public void link(String path, String target) throws BadArchiveException {
         List<String> parts = parts(target);
         FileNode.Child linked = parts.isEmpty()
                 ? null

@@ -37,6 +37,10 @@ final class Spool implements AutoCloseable {
         this.limitBytes = limitBytes;
     }
 
+    long sizeBytes() {
+        return end;
+    }
+
     /** Appends the rest of a stream. */
     Range append(InputStream from) throws IOException {
         long begin = end;

@@ -10,15 +10,26 @@ import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 
 /**
- * Applies one tar archive (ustar, GNU or pax, with extended attributes) as a layer to an in-memory {@link MergedTree}.
+ * Applies one tar archive (ustar, GNU or pax, with extended attributes) as a layer to an in-memory file tree.
  */
 final class TarLayer {
     private static final long MAX_FILES = 20_000_000;
 
-    private final MergedTree tree;
+    private final Target tree;
     private final Spool spool;
 
-    TarLayer(MergedTree tree, Spool spool) {
+    /** Receives the entries of a tar. */
+    interface Target {
+        default void nextLayer() {}
+
+        long files();
+
+        void put(String path, FileNode node) throws IOException;
+
+        void link(String path, String target) throws IOException;
+    }
+
+    TarLayer(Target tree, Spool spool) {
         this.tree = tree;
         this.spool = spool;
     }

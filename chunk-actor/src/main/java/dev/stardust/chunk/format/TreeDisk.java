@@ -35,7 +35,11 @@ final class TreeDisk {
 
     /** Writes the file system into an existing empty file. */
     void make(Path image) throws IOException {
-        Ext4.Size size = new Ext4.Size();
+        make(image, new Ext4.Size());
+    }
+
+    /** Writes the file system, with the extra space that {@code size} asks for. */
+    void make(Path image, Ext4.Size size) throws IOException {
         tree.walkOnce((path, node) ->
                 size.add(node.content().sizeBytes(), node.xattrs().isEmpty() ? 0 : 1));
         // The inner directory gets the mode of the tree's root, so the outer one keeps other users out.

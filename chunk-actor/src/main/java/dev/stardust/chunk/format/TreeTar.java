@@ -45,6 +45,30 @@ final class TreeTar implements AutoCloseable {
         });
     }
 
+    /** Writes the tree of an overlayfs layer as an OCI layer. */
+    void writeLayer(FileNode root) throws IOException {
+        IdentityHashMap<FileNode, String> written = new IdentityHashMap<>();
+        FileNode marker = new FileNode(Kind.REGULAR).owned(0, 0, 0, 0);
+        new MergedTree(root).walk((path, node) -> {
+            int nameAt = path.lastIndexOf('/') + 1;
+            if (path.startsWith(MergedTree.WHITEOUT, nameAt)) {
+                throw new BadArchiveException(
+                        "an image cannot contain /" + path + ": the prefix .wh. marks deleted files. Rename the file");
+            }
+            String first = written.putIfAbsent(node, path);
+            if (node.isWhiteout()) {
+                write(path.substring(0, nameAt) + MergedTree.WHITEOUT + path.substring(nameAt), marker);
+            } else if (first != null) {
+                link(path, first);
+            } else if (!path.isEmpty() || Overlay.setsRoot(node)) {
+                write(path, node);
+            }
+            if (node.isOpaque()) {
+                write(path + "/" + MergedTree.OPAQUE, marker);
+            }
+        });
+    }
+
     /** Writes a hard link to a file that was already written. */
     void link(String path, String first) throws IOException {
         String name = name(path, false);

@@ -165,6 +165,14 @@ public final class Manifest {
             return this;
         }
 
+        /** Adds all extents of {@code part}, moved to {@code offset}. Internal: not part of the supported API. */
+        public Builder addAll(long offset, Manifest part) {
+            for (int i = 0; i < part.count(); i++) {
+                add(offset + part.offset(i), part.length(i), part.id(i));
+            }
+            return this;
+        }
+
         /** Number of extents so far. */
         public int count() {
             return count;

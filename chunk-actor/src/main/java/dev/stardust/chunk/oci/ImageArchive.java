@@ -2,16 +2,18 @@ package dev.stardust.chunk.oci;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.chunk.format.LayeredDisk;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 
-/** Exports an ext4 image as a container image archive in the format of {@code docker save}. */
+/** Exports an ext4 or layered image as a container image archive in the format of {@code docker save}. */
 public final class ImageArchive {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final String LAYER = "layer.tar";
@@ -27,20 +29,33 @@ public final class ImageArchive {
      * @param folder a directory for temporary files
      */
     public static void write(Path ext4, JsonNode run, String name, Path folder, Path file) throws IOException {
-        PackedImage image = PackedImage.of(ext4, run, folder);
+        write(PackedImage.of(ext4, run, folder), name, file);
+    }
+
+    /** Writes the archive of a layered image. Internal: not part of the supported API. */
+    public static void write(LayeredDisk disk, JsonNode run, String name, Path folder, Path file) throws IOException {
+        write(PackedImage.of(disk, run, folder), name, file);
+    }
+
+    private static void write(PackedImage image, String name, Path file) throws IOException {
+        List<String> layers = IntStream.range(0, image.layers().size())
+                .mapToObj(i -> i == 0 ? LAYER : i + "-" + LAYER)
+                .toList();
         String config = Blob.of(image.config()).hex() + ".json";
-        byte[] manifest = JSON.writeValueAsBytes(
-                List.of(Map.of("Config", config, "RepoTags", List.of(name), "Layers", List.of(LAYER))));
+        byte[] manifest =
+                JSON.writeValueAsBytes(List.of(Map.of("Config", config, "RepoTags", List.of(name), "Layers", layers)));
         try (TarArchiveOutputStream tar =
                 new TarArchiveOutputStream(new BufferedOutputStream(Files.newOutputStream(file)))) {
             tar.setBigNumberMode(TarArchiveOutputStream.BIGNUMBER_POSIX);
             put(tar, "manifest.json", manifest);
             put(tar, config, image.config());
-            TarArchiveEntry layer = new TarArchiveEntry(LAYER);
-            layer.setSize(image.blob().size());
-            tar.putArchiveEntry(layer);
-            Files.copy(image.layer(), tar);
-            tar.closeArchiveEntry();
+            for (int i = 0; i < layers.size(); i++) {
+                TarArchiveEntry layer = new TarArchiveEntry(layers.get(i));
+                layer.setSize(image.layers().get(i).blob().size());
+                tar.putArchiveEntry(layer);
+                Files.copy(image.layers().get(i).file(), tar);
+                tar.closeArchiveEntry();
+            }
         }
     }
 

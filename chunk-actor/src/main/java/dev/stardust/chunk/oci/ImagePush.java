@@ -3,15 +3,17 @@ package dev.stardust.chunk.oci;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.chunk.format.LayeredDisk;
 import dev.stardust.chunk.http.HttpAccess;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** Pushes an ext4 image to an image registry, as an OCI image with one layer. */
+/** Pushes an image to an image registry. An ext4 image becomes an OCI image with one layer. */
 public final class ImagePush {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final String MANIFEST = "application/vnd.oci.image.manifest.v1+json";
@@ -31,6 +33,12 @@ public final class ImagePush {
         image = PackedImage.of(ext4, run, folder);
     }
 
+    /** Packs a layered image. Internal: not part of the supported API. */
+    public ImagePush(LayeredDisk disk, JsonNode run, Path folder) throws IOException {
+        this.folder = folder;
+        image = PackedImage.of(disk, run, folder);
+    }
+
     /**
      * Uploads the manifest and the blobs that the registry lacks.
      *
@@ -44,14 +52,19 @@ public final class ImagePush {
     /** The same with the given proxies and certificate authorities. Internal: not part of the supported API. */
     public Pushed to(Source source, String tag, Login login, HttpAccess access) throws IOException {
         RegistryClient registry = new RegistryClient(source, login, "pull,push", access);
-        long sent = send(registry, image.blob(), image.layer());
+        long sent = 0;
+        List<ObjectNode> layers = new ArrayList<>();
+        for (PackedImage.Layer layer : image.layers()) {
+            sent += send(registry, layer.blob(), layer.file());
+            layers.add(descriptor("application/vnd.oci.image.layer.v1.tar+gzip", layer.blob()));
+        }
         Blob config = Blob.of(image.config());
         sent += send(registry, config, Files.write(folder.resolve("config.json"), image.config()));
         byte[] manifest = JSON.writeValueAsBytes(JSON.createObjectNode()
                 .put("schemaVersion", 2)
                 .put("mediaType", MANIFEST)
                 .putPOJO("config", descriptor("application/vnd.oci.image.config.v1+json", config))
-                .putPOJO("layers", List.of(descriptor("application/vnd.oci.image.layer.v1.tar+gzip", image.blob()))));
+                .putPOJO("layers", layers));
         HttpURLConnection answer = registry.send(
                 "PUT",
                 source.address("manifests/" + tag),

@@ -4,6 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.format.ExtFiles;
+import dev.stardust.chunk.format.LayerTable;
+import dev.stardust.chunk.format.LayeredDisk;
 import dev.stardust.chunk.manifest.Sha256;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
@@ -12,16 +14,17 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.DigestOutputStream;
 import java.security.MessageDigest;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.zip.GZIPOutputStream;
 
 /**
- * An ext4 image converted to a container image with a single layer.
+ * A disk converted to a container image.
  *
- * @param layer the layer, a gzipped tar
- * @param blob the layer's digest and size
+ * @param layers lowest first
  * @param config the image's configuration
  */
-record PackedImage(Path layer, Blob blob, byte[] config) {
+record PackedImage(List<Layer> layers, byte[] config) {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final int BUFFER_BYTES = 1 << 16;
 
@@ -32,18 +35,45 @@ record PackedImage(Path layer, Blob blob, byte[] config) {
      * @param folder a directory for temporary files
      */
     static PackedImage of(Path ext4, JsonNode run, Path folder) throws IOException {
-        Path layer = folder.resolve("layer.tar.gz");
+        Path files = Files.createDirectory(folder.resolve("files"));
+        return of(List.of(pack(folder, out -> ExtFiles.writeTar(ext4, files, out))), run);
+    }
+
+    /** Converts a layered image, layer by layer. */
+    static PackedImage of(LayeredDisk disk, JsonNode run, Path folder) throws IOException {
+        List<Layer> layers = new ArrayList<>();
+        for (LayerTable.Layer layer : disk.layers()) {
+            layers.add(pack(folder, out -> disk.writeTar(layer, out)));
+        }
+        return of(layers, run);
+    }
+
+    private static PackedImage of(List<Layer> layers, JsonNode run) throws IOException {
+        ObjectNode config = JSON.createObjectNode().put("architecture", "amd64").put("os", "linux");
+        config.set("config", run);
+        layers.stream()
+                .map(Layer::diffId)
+                .forEach(config.putObject("rootfs").put("type", "layers").putArray("diff_ids")::add);
+        return new PackedImage(layers, JSON.writeValueAsBytes(config));
+    }
+
+    /** A gzipped tar, with its digests after and before compression. */
+    record Layer(Path file, Blob blob, String diffId) {}
+
+    @FunctionalInterface
+    private interface Tar {
+        void writeTo(OutputStream out) throws IOException;
+    }
+
+    private static Layer pack(Path folder, Tar tar) throws IOException {
+        Path layer = Files.createTempFile(folder, "layer-", ".tar.gz");
         MessageDigest packed = Sha256.begin();
         MessageDigest unpacked = Sha256.begin();
         try (OutputStream file = new BufferedOutputStream(
                         new DigestOutputStream(Files.newOutputStream(layer), packed), BUFFER_BYTES);
                 OutputStream gzip = new GZIPOutputStream(file, BUFFER_BYTES)) {
-            ExtFiles.writeTar(
-                    ext4, Files.createDirectory(folder.resolve("files")), new DigestOutputStream(gzip, unpacked));
+            tar.writeTo(new DigestOutputStream(gzip, unpacked));
         }
-        ObjectNode config = JSON.createObjectNode().put("architecture", "amd64").put("os", "linux");
-        config.set("config", run);
-        config.putObject("rootfs").put("type", "layers").putArray("diff_ids").add(Blob.digest(unpacked));
-        return new PackedImage(layer, new Blob(Blob.digest(packed), Files.size(layer)), JSON.writeValueAsBytes(config));
+        return new Layer(layer, new Blob(Blob.digest(packed), Files.size(layer)), Blob.digest(unpacked));
     }
 }

@@ -5,6 +5,8 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.format.ArchiveImage;
 import dev.stardust.chunk.format.BadArchiveException;
 import dev.stardust.chunk.format.ImageChoice;
+import dev.stardust.chunk.format.KnownLayers;
+import dev.stardust.chunk.format.LayeredImport;
 import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -45,6 +47,7 @@ public final class RemoteImage {
     private final IdentityHashMap<JsonNode, Blob> read = new IdentityHashMap<>();
 
     private JsonNode manifest;
+    private JsonNode config;
     private long readBytes;
 
     private RemoteImage(Reference reference, List<RegistryClient> registries, Path layout) throws IOException {
@@ -104,7 +107,9 @@ public final class RemoteImage {
                             + " is available only as a Docker manifest v2 schema 1, which has been deprecated since 2019:"
                             + " push it again with a current docker or podman");
         }
-        manifest = new ImageChoice(reference.toString(), this::read).of(found).manifest();
+        ImageChoice.Chosen chosen = new ImageChoice(reference.toString(), this::read).of(found);
+        manifest = chosen.manifest();
+        config = chosen.config();
     }
 
     /** Fetches the JSON that a descriptor references, or returns null if it is missing. */
@@ -158,11 +163,23 @@ public final class RemoteImage {
 
     /** Downloads the layers and completes the image layout. */
     public void fetch(LayerCache cache, Progress progress) throws IOException {
+        fetch(cache, null, progress);
+    }
+
+    /**
+     * Downloads the layers that a layered import needs. Internal: not part of the supported API.
+     *
+     * @param known the layers to skip, or null to download all
+     */
+    public void fetch(LayerCache cache, KnownLayers known, Progress progress) throws IOException {
+        List<String> diffIds =
+                LayeredImport.diffIds(config, manifest.path("layers").size());
         Set<Blob> layers = new LinkedHashSet<>();
         long total = 0;
-        for (JsonNode layer : manifest.path("layers")) {
-            Blob blob = Blob.of(layer);
-            if (layers.add(blob)) {
+        for (int i = 0; i < diffIds.size(); i++) {
+            Blob blob = Blob.of(manifest.path("layers").path(i));
+            boolean stored = known != null && LayeredImport.fits(diffIds.size()) && known.has(diffIds, i);
+            if (!stored && layers.add(blob)) {
                 total = Math.min(total, Long.MAX_VALUE - blob.size()) + blob.size();
             }
         }

@@ -35,6 +35,15 @@ final class BootOptions {
     private String rootType;
 
     @Option(
+            names = "--flat",
+            description = "Merge the layers of a container image into one ext4 file system. Same as --root-type ext4.")
+    void flat(boolean flat) {
+        if (flat) {
+            rootType = "ext4";
+        }
+    }
+
+    @Option(
             names = "--init",
             paramLabel = "PATH",
             description = "Set the init process: a path in the image, or 'agent' for the Stardust guest agent"
@@ -51,7 +60,7 @@ final class BootOptions {
         if (noBoot && (boot || kernel != null || root != null || rootType != null || init != null)) {
             throw new CliException(
                     CliException.USAGE,
-                    "--no-boot cannot be combined with --boot, --kernel, --root, --root-type or --init");
+                    "--no-boot cannot be combined with --boot, --flat, --kernel, --root, --root-type or --init");
         }
         Map<String, Object> json = new LinkedHashMap<>();
         json.put("mode", noBoot ? "none" : boot ? "wanted" : "auto");

@@ -199,6 +199,7 @@ public final class Main {
         all.put("snapshot", SnapshotCommand.class);
         all.put("clone", CloneCommand.class);
         all.put("reset", ResetCommand.class);
+        all.put("commit", CommitCommand.class);
         all.put("pack", PackCommand.class);
         all.put("bundle", BundleCommand.class);
         all.put("validate", ValidateCommand.class);

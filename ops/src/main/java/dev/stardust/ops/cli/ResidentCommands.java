@@ -16,7 +16,7 @@ final class ResidentCommands {
             logs, memory, migrate, plan, port, prune, ps, rebalance, reset, restart, rm, run, start, stats, stop, tier, top,
             update, validate, wait, cluster backup, cluster backups, cluster buckets, cluster restore,
             cluster set, cluster status, image history, image ls, image pull, image rm,
-            image tag, kernel ls,
+            image tag, kernel ls, commit,
             node drain, node inspect, node label, node ls, node ready, snapshot create, snapshot diff, snapshot inspect,
             snapshot ls, snapshot protect, snapshot prune, snapshot restore, snapshot rm, snapshot unprotect,
             volume inspect, volume ls, volume rm"""

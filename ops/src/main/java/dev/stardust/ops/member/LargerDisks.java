@@ -5,6 +5,8 @@ import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.scheduler.actor.DiskResize;
+import dev.stardust.vm.catalog.ImageEntry;
+import dev.stardust.vm.catalog.KernelEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SpecChange;
@@ -51,6 +53,11 @@ public final class LargerDisks implements ResolvedSpec.Sizes {
         }
         return known.computeIfAbsent(
                 new CacheKey(manifest, sizeBytes, node.get().store().epoch()), this::make);
+    }
+
+    @Override
+    public ImageEntry mountable(ImageEntry image, KernelEntry kernel) {
+        return FlatCopies.mountable(node.get(), image, kernel);
     }
 
     /**

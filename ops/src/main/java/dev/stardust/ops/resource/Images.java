@@ -46,6 +46,12 @@ public final class Images {
                     "Write a container image to a Docker archive on the node. The client downloads and removes"
                             + " it through /uploads.")
             .asJob();
+    public static final Operation<Commit, Imported> COMMIT = Operation.post(
+                    "/vms/{vm}/commit",
+                    Commit.class,
+                    Imported.class,
+                    "Create an image from a VM's root disk, with the VM's changes as one more layer.")
+            .asJob();
     public static final Operation<Void, Named> REMOVE = Operation.delete(
                     "/images/{image}",
                     Named.class,
@@ -86,6 +92,14 @@ public final class Images {
             "/bases/{base}", Named.class, "Remove a base. VMs that were started from it keep running.");
 
     private Images() {}
+
+    /**
+     * A request to create an image from a VM.
+     *
+     * @param name the name of the new image
+     * @param message a comment for the image's history
+     */
+    public record Commit(@Needed String name, String message) {}
 
     /** The name of the imported kernel that a VM is to boot. */
     public record KernelChoice(@Needed String kernel) {}

@@ -3,6 +3,7 @@ package dev.stardust.ops.routes;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.format.BadArchiveException;
 import dev.stardust.chunk.format.ExtFiles.Stamp;
+import dev.stardust.chunk.format.LayeredDisk;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.manifest.ManifestStore;
@@ -30,6 +31,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -131,9 +133,12 @@ final class DiffRoutes {
 
     private Map<String, Stamp> files(ChunkId root, ChunkTier ring, Set<String> notes) throws IOException {
         try (TempDirectory work = TempDirectory.create(settings)) {
-            if (FreeSpaceReserve.missing(
-                            work.path(), ManifestStore.read(root, ring).dataBytes())
-                    > 0) {
+            Manifest manifest = ManifestStore.read(root, ring);
+            Optional<LayeredDisk> layered = LayeredDisk.open(manifest, ring);
+            if (layered.isPresent()) {
+                return layered.get().stamps(work.path());
+            }
+            if (FreeSpaceReserve.missing(work.path(), manifest.dataBytes()) > 0) {
                 throw new DiskFullException(work.path());
             }
             Path disk = work.path().resolve("disk");

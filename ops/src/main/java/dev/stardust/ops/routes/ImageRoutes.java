@@ -1,9 +1,13 @@
 package dev.stardust.ops.routes;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chunk.format.BuildStep;
 import dev.stardust.chunk.format.DiskFile;
+import dev.stardust.chunk.format.LayerTable;
+import dev.stardust.chunk.format.LayeredImport;
 import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
@@ -36,6 +40,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
@@ -175,7 +180,7 @@ final class ImageRoutes {
                 .thenApplyAsync(
                         picture -> {
                             requireFree(picture, request.name(), null);
-                            return store(new ChunkedFileWriter(member), file, file.toString(), boot, picture, job);
+                            return store(file, file.toString(), boot, null, picture, job);
                         },
                         member.blocking())
                 .thenCompose(stored -> register(request.name(), stored))
@@ -191,11 +196,61 @@ final class ImageRoutes {
      * Stores an image's chunks, without registering the image.
      *
      * @param known the file's name in messages to the user
+     * @param chosen the choice that a pull has made for its downloads, or null
      */
-    Stored store(ChunkedFileWriter ring, Path file, String known, BootRequest boot, Picture picture, Job job) {
+    Stored store(Path file, String known, BootRequest boot, LayerChoice chosen, Picture picture, Job job) {
         if (boot.kernel() != null) {
             KernelRoutes.require(picture, boot.kernel());
         }
+        ChunkTier chunks = node.get().chunks().tier();
+        try (TempDirectory work = TempDirectory.create(settings)) {
+            LayerChoice choice = chosen != null
+                    ? chosen
+                    : LayeredImport.accepts(file) ? LayerChoice.of(boot, picture, chunks) : LayerChoice.FLAT;
+            String whyFlat = choice.whyFlat();
+            if (choice.known() != null) {
+                Optional<LayeredImport> image =
+                        LayeredImport.store(file, known, choice.known(), chunks, work.path(), job::progress);
+                if (image.isPresent()) {
+                    return layered(image.get(), file, boot, picture);
+                }
+                whyFlat = "a layered image must have 1 to " + LayerTable.MAX_LAYERS + " layers";
+            }
+            if (ImageBoot.LAYERS.equals(boot.rootType())) {
+                throw new IOException("cannot store " + known + " as layers: "
+                        + (whyFlat == null ? "that needs a container image with the default root" : whyFlat)
+                        + ". Omit --root-type");
+            }
+            return storeFlat(file, known, boot, whyFlat, picture, job);
+        } catch (IOException e) {
+            if (Failures.diskFull(e)) {
+                throw new UncheckedIOException("import of " + known + " failed: " + e.getMessage(), e);
+            }
+            throw new ClusterException(ErrorCode.REFUSED, e.getMessage() == null ? e.toString() : e.getMessage());
+        }
+    }
+
+    private static Stored layered(LayeredImport image, Path file, BootRequest boot, Picture picture) {
+        BootPlan plan = BootPlan.ofLayers(boot, image.config(), picture.kernels());
+        List<String> notes = new ArrayList<>(plan.notes());
+        if (image.reusedLayers() > 0) {
+            notes.add("layers already stored: " + image.reusedLayers() + " of " + image.layers());
+        }
+        return new Stored(
+                image.disk(), plan.boot(), notes, origin(file, image.config().steps()));
+    }
+
+    private static ImageOrigin origin(Path file, List<BuildStep> steps) {
+        return new ImageOrigin(
+                Names.printable(file.getFileName().toString()),
+                Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(),
+                steps,
+                null);
+    }
+
+    private Stored storeFlat(Path file, String known, BootRequest boot, String whyFlat, Picture picture, Job job)
+            throws IOException {
+        ChunkedFileWriter ring = new ChunkedFileWriter(node.get());
         Path temporary = Member.temporary(settings);
         try (TempDirectory work = TempDirectory.create(settings);
                 DiskFile given = DiskFile.open(file, known, temporary);
@@ -203,22 +258,16 @@ final class ImageRoutes {
             BootPlan plan = BootPlan.of(boot, data, picture.kernels(), work.path());
             ImportResult disk = ring.put(data, job::progress);
             ImageBoot starts = plan.own() == null ? plan.boot() : own(ring, plan);
-            ImageOrigin origin = new ImageOrigin(
-                    Names.printable(file.getFileName().toString()),
-                    Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(),
-                    data.steps(),
-                    null);
+
             List<String> notes = new ArrayList<>(plan.notes());
             if (data != given) {
                 notes.add("the disk was partitioned for 4096-byte sectors, so a second partition table was added for"
                         + " the 512-byte sectors that guests use");
             }
-            return new Stored(disk, starts, notes, origin);
-        } catch (IOException e) {
-            if (Failures.diskFull(e)) {
-                throw new UncheckedIOException("import of " + known + " failed: " + e.getMessage(), e);
+            if (whyFlat != null) {
+                notes.add("the layers were merged into a flat image, because " + whyFlat);
             }
-            throw new ClusterException(ErrorCode.REFUSED, e.getMessage() == null ? e.toString() : e.getMessage());
+            return new Stored(disk, starts, notes, origin(file, data.steps()));
         }
     }
 
@@ -234,8 +283,11 @@ final class ImageRoutes {
     /** Registers a stored image under a name. */
     CompletionStage<Imported> register(String name, Stored stored) {
         ImportResult disk = stored.disk();
-        ImageEntry image =
-                new ImageEntry(disk.root().hex(), disk.sizeBytes(), disk.sha256(), stored.boot(), stored.origin());
+        String table = stored.boot() != null && stored.boot().layered()
+                ? disk.manifest().id(0).hex()
+                : null;
+        ImageEntry image = new ImageEntry(
+                disk.root().hex(), disk.sizeBytes(), disk.sha256(), stored.boot(), stored.origin(), table, null);
         return node.get().catalog().change("registering image " + name, picture -> {
             requireFree(picture, name, stored.origin().reference());
             return naming(picture, name, image, new ArrayList<>(), describe(stored));

@@ -46,14 +46,22 @@ final class ImageUse {
     }
 
     List<String> vms(ImageEntry image) {
-        return List.copyOf(vms.getOrDefault(image.manifest(), Set.of()));
+        return names(vms, image);
     }
 
     List<String> bases(ImageEntry image) {
-        return List.copyOf(bases.getOrDefault(image.manifest(), Set.of()));
+        return names(bases, image);
     }
 
     boolean isFree(ImageEntry image) {
-        return !vms.containsKey(image.manifest()) && !bases.containsKey(image.manifest());
+        return vms(image).isEmpty() && bases(image).isEmpty();
+    }
+
+    private static List<String> names(Map<String, Set<String>> users, ImageEntry image) {
+        return image.manifests().stream()
+                .flatMap(id -> users.getOrDefault(id, Set.of()).stream())
+                .distinct()
+                .sorted()
+                .toList();
     }
 }

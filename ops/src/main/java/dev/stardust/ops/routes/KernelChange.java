@@ -18,7 +18,9 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.image.LayerSupport;
 import dev.stardust.vm.secureboot.BootVerifier;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -32,7 +34,10 @@ final class KernelChange {
 
     static CompletionStage<Named> run(Member member, String vm, String kernel) {
         return member.catalog()
-                .change("setting the kernel of VM " + vm, picture -> plan(picture, vm, kernel))
+                .current()
+                .thenCompose(picture -> member.withFiles(() -> requireMountable(member, picture, vm, kernel)))
+                .thenCompose(checked ->
+                        member.catalog().change("setting the kernel of VM " + vm, picture -> plan(picture, vm, kernel)))
                 .thenCompose(spec -> member.<VmReply>askHostOf(
                                 vm,
                                 RESTART_TIMEOUT.plusSeconds(spec.patienceS()),
@@ -48,6 +53,24 @@ final class KernelChange {
                     }
                     return new Named(vm);
                 });
+    }
+
+    private static Void requireMountable(Member member, Picture picture, String vm, String name) throws IOException {
+        KernelEntry kernel = picture.kernels().byName().get(name);
+        boolean layered = picture.find(Kind.VMS, vm)
+                .map(entry -> entry.spec().linux())
+                .filter(ImageLinux::layered)
+                .isPresent();
+        if (layered
+                && kernel != null
+                && !LayerSupport.of(kernel, member.chunks().tier())) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot change the kernel of VM " + vm
+                            + ": its layered root needs the modules erofs and overlay, which kernel " + name
+                            + " lacks. Import the kernel with its modules");
+        }
+        return null;
     }
 
     /** Stores the kernel and the approval of its initrd in one transaction. A deploy keeps the kernel of an existing VM. */

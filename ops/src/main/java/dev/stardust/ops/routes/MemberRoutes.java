@@ -21,6 +21,7 @@ public final class MemberRoutes {
         new UploadRoutes(uploads, node).addTo(routes);
         ImageRoutes images = new ImageRoutes(settings, uploads, node);
         images.addTo(routes);
+        new CommitRoutes(settings, node, images).addTo(routes);
         new RegistryRoutes(settings, uploads, node, images).addTo(routes);
         new DistributionRoutes(settings, uploads, node).addTo(routes);
         new KernelRoutes(settings, uploads, node).addTo(routes);

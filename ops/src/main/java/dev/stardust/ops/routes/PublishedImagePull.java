@@ -76,6 +76,9 @@ final class PublishedImagePull {
         ImageManifest manifest = repository.manifest(file.manifest());
         PublishedImage image =
                 PublishedImage.parse(manifest.config(), address.name()).adaptedTo(picture.kernels());
+        if (image.boot() != null && image.boot().layered()) {
+            picture.requireLevel(HostEntry.DENSITY_LEVEL);
+        }
         Optional<ImageEntry> same = picture.find(Kind.IMAGES, name)
                 .filter(there -> there.manifest().equals(image.disk()) && Objects.equals(there.boot(), image.boot()));
         // Parsed again, because the loader must be able to read the longer address.

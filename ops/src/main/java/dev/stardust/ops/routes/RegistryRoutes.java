@@ -3,6 +3,7 @@ package dev.stardust.ops.routes;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.format.LayeredDisk;
 import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.chunk.oci.ImageArchive;
 import dev.stardust.chunk.oci.ImagePush;
@@ -165,9 +166,10 @@ final class RegistryRoutes {
         }
         ImageRoutes.Stored stored;
         try {
-            image.fetch(layers(), job::progress);
             BootRequest starts = boot == null ? BootRequest.AUTO : boot;
-            stored = images.store(new ChunkedFileWriter(member), layout, reference.toString(), starts, picture, job);
+            LayerChoice choice = LayerChoice.of(starts, picture, member.chunks().tier());
+            image.fetch(layers(), choice.known(), job::progress);
+            stored = images.store(layout, reference.toString(), starts, choice, picture, job);
         } finally {
             layers().trim();
         }
@@ -218,20 +220,33 @@ final class RegistryRoutes {
         requireContainerImage(name, image);
         Source home = settings.registries().home(target, request.plainHttp());
         try (TempDirectory work = TempDirectory.create(settings)) {
-            Path disk = work.path().resolve("disk.raw");
-            member.chunks().tier().copy(ChunkId.ofHex(image.manifest()), disk);
-            ImagePush.Pushed pushed = new ImagePush(disk, ociConfig(image.boot()), work.path())
-                    .to(home, target.tag(), logins(request.logins()).get(home.toString()), web);
+            ObjectNode run = ociConfig(image.boot());
+            ImagePush packed = image.layered()
+                    ? new ImagePush(layeredDisk(member, image), run, work.path())
+                    : new ImagePush(rawCopy(member, image, work), run, work.path());
+            ImagePush.Pushed pushed =
+                    packed.to(home, target.tag(), logins(request.logins()).get(home.toString()), web);
             return new Pushed(target.toString(), pushed.digest(), pushed.sentBytes());
         } catch (IOException e) {
             throw failure("pushing " + name, e);
         }
     }
 
+    private static LayeredDisk layeredDisk(Member member, ImageEntry image) throws IOException {
+        return LayeredDisk.fetch(
+                ChunkId.ofHex(image.manifest()), member.chunks().tier());
+    }
+
+    private static Path rawCopy(Member member, ImageEntry image, TempDirectory work) throws IOException {
+        Path disk = work.path().resolve("disk.raw");
+        member.chunks().tier().copy(ChunkId.ofHex(image.manifest()), disk);
+        return disk;
+    }
+
     private static void requireContainerImage(String name, ImageEntry image) {
         if (image.boot() == null
                 || !ImageBoot.WHOLE_DISK.equals(image.boot().root())
-                || !image.boot().rootType().startsWith("ext")) {
+                || !(image.layered() || image.boot().rootType().startsWith("ext"))) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
                     "cannot push or save " + name
@@ -249,13 +264,17 @@ final class RegistryRoutes {
     private Archive archive(Member member, String name, ImageEntry image) {
         requireContainerImage(name, image);
         try (TempDirectory work = TempDirectory.create(settings)) {
-            Path disk = work.path().resolve("disk.raw");
-            member.chunks().tier().copy(ChunkId.ofHex(image.manifest()), disk);
+
             Uploads.State file = uploads.begin(
                     new Uploads.File(name + ".tar", null, UUID.randomUUID().toString(), null, 0));
             Path target = Path.of(file.path());
             try {
-                ImageArchive.write(disk, ociConfig(image.boot()), savedName(name, image), work.path(), target);
+                ObjectNode run = ociConfig(image.boot());
+                if (image.layered()) {
+                    ImageArchive.write(layeredDisk(member, image), run, savedName(name, image), work.path(), target);
+                } else {
+                    ImageArchive.write(rawCopy(member, image, work), run, savedName(name, image), work.path(), target);
+                }
                 return new Archive(file.upload(), Files.size(target));
             } catch (IOException | RuntimeException e) {
                 uploads.deleteIfUploaded(target);

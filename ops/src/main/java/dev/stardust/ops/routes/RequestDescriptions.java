@@ -56,6 +56,7 @@ final class RequestDescriptions {
             Map.entry(Images.IMPORT, "import an image"),
             Map.entry(Images.PULL, "pull an image"),
             Map.entry(Images.PUSH, "push image %s"),
+            Map.entry(Images.COMMIT, "create an image from VM %s"),
             Map.entry(Images.ARCHIVE, "save image %s to a file"),
             Map.entry(Images.REMOVE, "remove image %s"),
             Map.entry(Images.IMPORT_KERNEL, "import a kernel"),

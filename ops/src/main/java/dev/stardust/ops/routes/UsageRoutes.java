@@ -58,7 +58,7 @@ final class UsageRoutes {
         Map<String, HostUsage.Report> reports = askHosts();
         Collection<HostUsage.Report> all = reports.values();
         List<Usage.TypeSpace> types = List.of(
-                type("images", Kind.IMAGES, image -> Stream.of(image.manifest())),
+                type("images", Kind.IMAGES, image -> image.manifests().stream()),
                 type("kernels", Kind.KERNELS, kernel -> Stream.of(kernel.image(), kernel.modules())
                         .filter(Objects::nonNull)
                         .map(StoredFile::manifest)),

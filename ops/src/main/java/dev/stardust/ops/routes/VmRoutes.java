@@ -158,7 +158,7 @@ final class VmRoutes {
 
     static String image(Picture picture, String manifest) {
         return picture.all(Kind.IMAGES).entrySet().stream()
-                .filter(image -> image.getValue().manifest().equals(manifest))
+                .filter(image -> image.getValue().manifests().stream().anyMatch(id -> id.equals(manifest)))
                 .map(Map.Entry::getKey)
                 .findFirst()
                 .orElse(null);

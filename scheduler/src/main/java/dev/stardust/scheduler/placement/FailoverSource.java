@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.placement;
 
-import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -42,7 +41,7 @@ final class FailoverSource {
 
     private static boolean hasImages(Picture picture, ResolvedSpec spec) {
         List<String> images = picture.all(Kind.IMAGES).values().stream()
-                .map(ImageEntry::manifest)
+                .flatMap(image -> image.manifests().stream())
                 .toList();
         return spec.disks().stream().map(ResolvedSpec.Disk::origin).allMatch(images::contains);
     }

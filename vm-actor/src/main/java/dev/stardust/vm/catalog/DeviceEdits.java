@@ -69,7 +69,7 @@ public final class DeviceEdits {
 
     /** Adds a disk that starts as a copy of an image. */
     public static ResolvedSpec addDisk(ResolvedSpec vm, VmSpec.Disk disk, ImageEntry image, ResolvedSpec.Sizes sizes) {
-        return addDisk(vm, SpecResolver.disk(vm.name(), disk, image, false, sizes));
+        return addDisk(vm, SpecResolver.disk(vm.name(), disk, sizes.mountable(image, null), false, sizes));
     }
 
     public static ResolvedSpec addDisk(ResolvedSpec vm, Disk disk) {

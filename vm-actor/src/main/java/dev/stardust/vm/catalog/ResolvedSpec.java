@@ -253,6 +253,15 @@ public record ResolvedSpec(
     public interface Sizes {
         /** Returns the manifest of the given disk padded with zeros to {@code sizeBytes}. Both ids are in hex. */
         String larger(String manifest, long sizeBytes);
+
+        /**
+         * Returns the image, or its flat copy if the guest could not mount its layers. Internal: not part of the supported API.
+         *
+         * @param kernel the kernel that boots the image, or null if the image is a data disk
+         */
+        default ImageEntry mountable(ImageEntry image, KernelEntry kernel) {
+            return image;
+        }
     }
 
     /**

@@ -109,7 +109,7 @@ public final class Roots {
             add(base.boot(), who);
             state(base.memory(), base.state(), base.hypervisor(), who);
         } else if (value instanceof ImageEntry image) {
-            manifest(image.manifest(), who);
+            image.manifests().forEach(id -> manifest(id, who));
             if (image.boot() != null && image.boot().own() != null) {
                 files(who, image.boot().own().image(), image.boot().own().initrd());
             }

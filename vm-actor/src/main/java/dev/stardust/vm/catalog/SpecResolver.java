@@ -31,8 +31,13 @@ final class SpecResolver {
         ImageBoot start = spec.base() == null ? start(spec, images) : null;
         List<Disk> disks = new ArrayList<>();
         for (VmSpec.Disk disk : spec.disks()) {
-            boolean roomy = disks.isEmpty() && start != null && start.fillsDisk();
-            disks.add(disk(spec.name(), disk, images.get(disk.image()), roomy, sizes));
+            boolean root = disks.isEmpty() && start != null;
+            ImageEntry image = images.get(disk.image());
+            if (image.layered()) {
+                image = sizes.mountable(image, root ? kernels.find(start.kernel(), spec.name()) : null);
+                start = root ? image.boot() : start;
+            }
+            disks.add(disk(spec.name(), disk, image, root && start.fillsDisk(), sizes));
         }
         if (spec.base() == null) {
             return new ResolvedSpec(

@@ -40,7 +40,14 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
             return new BootPlan(null, null, null, List.of());
         }
         Planner planner = new Planner(request, disk, kernels);
-        return disk.container().isPresent() ? planner.container(disk.container().get()) : planner.disk(work);
+        return disk.container().isPresent()
+                ? planner.container(disk.container().get(), ImageBoot.EXT4)
+                : planner.disk(work);
+    }
+
+    /** Chooses the boot settings of a layered container image. Internal: not part of the supported API. */
+    public static BootPlan ofLayers(BootRequest request, ContainerConfig config, Kernels kernels) {
+        return new Planner(request, null, kernels).container(config, ImageBoot.LAYERS);
     }
 
     private static final class Planner {
@@ -55,7 +62,7 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
             this.kernels = kernels;
         }
 
-        BootPlan container(ContainerConfig config) {
+        BootPlan container(ContainerConfig config, String rootType) {
             boolean own = request.command().isEmpty();
             Integer signal = config.stopSignal() == null
                     ? null
@@ -72,7 +79,7 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
                     null,
                     own && config.entrypoint() > 0 ? config.entrypoint() : null,
                     GuestSetup.stoppedBy(signal));
-            return shared(ImageBoot.WHOLE_DISK, ImageBoot.EXT4, ImageBoot.AGENT, "", workload);
+            return shared(ImageBoot.WHOLE_DISK, rootType, ImageBoot.AGENT, "", workload);
         }
 
         BootPlan disk(Path work) throws IOException {

@@ -31,7 +31,8 @@ record ModuleTable(Map<String, String> files, List<String> lines) {
             "virtiofs");
 
     /** Loaded if the root file system has that type. */
-    private static final List<String> FILESYSTEMS = List.of("ext4", "xfs", "btrfs", "isofs", "squashfs", "erofs");
+    private static final List<String> FILESYSTEMS =
+            List.of("ext4", "xfs", "btrfs", "isofs", "squashfs", "erofs", "overlay");
 
     /** Loaded after the guest is ready, for its workload and for hot-plugged devices. */
     private static final List<String> LATER = List.of(

@@ -1,0 +1,63 @@
+package dev.stardust.chunk.format;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.store.ChunkTier;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Finds layers that were converted before, in the tables of the images that this cluster built. Only their diff ids
+ * were computed from content. Not thread safe.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class KnownLayers {
+    private record Location(ChunkId disk, LayerTable.Layer layer) {}
+
+    private final ChunkTier chunks;
+    private final Map<String, Location> byIds = new HashMap<>();
+    private final Map<ChunkId, Manifest> disks = new HashMap<>();
+
+    public KnownLayers(ChunkTier chunks) {
+        this.chunks = chunks;
+    }
+
+    /** Adds the layers of an image, given the ids of its manifest and of the chunk with its table. */
+    public void add(ChunkId disk, ChunkId table) {
+        try {
+            LayerTable.parse(ByteBuffer.wrap(chunks.fetch(table)), Manifest.MAX_SIZE_BYTES)
+                    .ifPresent(found -> found.layers()
+                            .forEach(layer -> byIds.put(layer.diffId() + layer.context(), new Location(disk, layer))));
+        } catch (IOException e) {
+            // A damaged image must not block imports. Its layers are converted again.
+        }
+    }
+
+    /** Returns whether an import needs no tar for the layer at this index. The diff ids are in hex, lowest first. */
+    public boolean has(List<String> diffIds, int index) {
+        return find(diffIds.get(index), diffIds.subList(0, index)).isPresent();
+    }
+
+    Optional<StoredLayer> find(String diffId, List<String> lower) {
+        Location found =
+                byIds.getOrDefault(diffId + LayerTable.ANY_CONTEXT, byIds.get(diffId + StoredLayer.contextOf(lower)));
+        if (found == null) {
+            return Optional.empty();
+        }
+        try {
+            if (!disks.containsKey(found.disk)) {
+                disks.put(found.disk, ManifestStore.read(found.disk, chunks));
+            }
+            return Optional.of(
+                    new StoredLayer(found.layer.extents(disks.get(found.disk)), diffId, found.layer.context()));
+        } catch (IOException e) {
+            return Optional.empty(); // The layer is converted again.
+        }
+    }
+}

@@ -1,0 +1,164 @@
+package dev.stardust.ops.routes;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.format.BadArchiveException;
+import dev.stardust.chunk.format.BuildStep;
+import dev.stardust.chunk.format.LayerCommit;
+import dev.stardust.chunk.manifest.ImportResult;
+import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.chunk.ring.AsyncPermits;
+import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.resource.Images;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.ImageBoot;
+import dev.stardust.vm.catalog.ImageEntry;
+import dev.stardust.vm.catalog.ImageLinux;
+import dev.stardust.vm.catalog.ImageOrigin;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.spec.GuestSetup;
+import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.spec.Workload;
+import java.io.IOException;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** Handles the API request that creates an image from a VM's changes. */
+final class CommitRoutes {
+    private static final int MAX_MESSAGE = 1000;
+
+    private final Settings settings;
+    private final Supplier<Member> node;
+    private final ImageRoutes images;
+    /** One commit at a time, because file trees use much of the node's memory. */
+    private final AsyncPermits oneAtATime = new AsyncPermits(1);
+
+    CommitRoutes(Settings settings, Supplier<Member> node, ImageRoutes images) {
+        this.settings = settings;
+        this.node = node;
+        this.images = images;
+    }
+
+    void addTo(Routes routes) {
+        routes.on(Images.COMMIT, call -> commit(call.word("vm"), call.body()));
+    }
+
+    private CompletionStage<Images.Imported> commit(String vm, Images.Commit request) {
+        Names.require("an image", request.name());
+        if (request.message() != null && request.message().length() > MAX_MESSAGE) {
+            throw new ClusterException(
+                    ErrorCode.USAGE, "the message is too long: use at most " + MAX_MESSAGE + " characters");
+        }
+        Member member = node.get();
+        return member.catalog()
+                .current()
+                .thenCompose(picture -> {
+                    picture.requireLevel(HostEntry.DENSITY_LEVEL);
+                    picture.requireAlive(vm);
+                    if (picture.find(Kind.IMAGES, request.name()).isPresent()) {
+                        throw new ClusterException(
+                                ErrorCode.CONFLICT,
+                                "an image named " + request.name()
+                                        + " already exists: choose another name, or run 'stardust image rm "
+                                        + request.name() + "'");
+                    }
+                    ResolvedSpec spec = picture.vms().get(vm).spec();
+                    requireFileTree(spec);
+                    return member.snapshots()
+                            .keep(picture, vm, new Keeping(true, true, 0))
+                            .thenCompose(saved -> oneAtATime.run(() -> member.withFiles(() ->
+                                    store(picture, spec, saved.spec().disks().get(0), request.message()))));
+                })
+                .thenCompose(stored -> images.register(request.name(), stored));
+    }
+
+    private static void requireFileTree(ResolvedSpec vm) {
+        ImageLinux linux = vm.linux();
+        if (linux == null
+                || linux.initrd() != null
+                || !ImageBoot.WHOLE_DISK.equals(linux.root())
+                || !(linux.layered() || linux.rootType().startsWith("ext"))) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot commit VM " + vm.name()
+                            + ": it must run a container image, or an ext4 image without partitions and without its own kernel. Use 'stardust snapshot create "
+                            + vm.name() + "' instead");
+        }
+    }
+
+    private ImageRoutes.Stored store(Picture picture, ResolvedSpec vm, ResolvedSpec.Disk saved, String message)
+            throws IOException {
+        String origin = vm.disks().get(0).origin();
+        Optional<ImageEntry> parent = picture.all(Kind.IMAGES).values().stream()
+                .filter(image -> image.manifests().contains(origin))
+                .findFirst();
+        ChunkTier chunks = node.get().chunks().tier();
+        try (TempDirectory work = TempDirectory.create(settings)) {
+            Manifest disk = ManifestStore.read(ChunkId.ofHex(saved.manifest()), chunks);
+            LayerCommit commit = new LayerCommit(chunks, work.path());
+            // An origin that is not an image may be an earlier state of the VM, with files that were deleted since.
+            ImportResult result = vm.linux().layered()
+                    ? commit.ofLayered(disk, LayerChoice.knownLayers(picture, chunks))
+                    : commit.ofFlat(
+                            disk, parent.isPresent() ? ManifestStore.read(ChunkId.ofHex(origin), chunks) : null);
+            String now = Instant.now().truncatedTo(ChronoUnit.SECONDS).toString();
+            List<BuildStep> steps = new BuildStep(now, "stardust commit " + vm.name(), message)
+                    .after(parent.map(ImageEntry::origin)
+                            .map(ImageOrigin::steps)
+                            .orElse(List.of()));
+            ImageBoot boot = new ImageBoot(
+                    parent.map(ImageEntry::boot).map(ImageBoot::kernel).orElse(null),
+                    null,
+                    ImageBoot.WHOLE_DISK,
+                    ImageBoot.LAYERS,
+                    vm.linux().init(),
+                    vm.linux().args(),
+                    defaults(
+                            vm.workload(),
+                            parent.map(ImageEntry::boot)
+                                    .map(ImageBoot::workload)
+                                    .orElse(Workload.OF_IMAGE)));
+            return new ImageRoutes.Stored(
+                    result, boot, List.of(), new ImageOrigin("VM " + vm.name(), now, steps, null));
+        } catch (BadArchiveException e) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED, "cannot commit VM " + vm.name() + ": " + Names.printable(e.getMessage()), e);
+        }
+    }
+
+    /** Keeps the settings that an image can have, which excludes secrets. */
+    private static Workload defaults(Workload vm, Workload image) {
+        boolean sameEntrypoint = image.entrypoint() != null
+                && Collections.indexOfSubList(
+                                vm.command(),
+                                image.command().stream()
+                                        .limit(image.entrypoint())
+                                        .toList())
+                        == 0;
+        return new Workload(
+                vm.command(),
+                vm.variables(),
+                vm.folder(),
+                vm.user(),
+                Map.of(),
+                false,
+                false,
+                null,
+                null,
+                sameEntrypoint ? image.entrypoint() : null,
+                GuestSetup.stoppedBy(vm.guest().stopSignal()));
+    }
+}
