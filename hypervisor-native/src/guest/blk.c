@@ -9,6 +9,7 @@ enum { NEXT = 1, DEVICE_WRITES = 2 };
 enum { QUEUE_SIZE = 32 };
 #define F_FLUSH (1UL << 9)
 #define F_VERSION_1 (1UL << 32)
+#define F_SHARING (7UL << 56)
 
 static struct {
 	struct {
@@ -28,7 +29,7 @@ static struct {
 } volatile queue __attribute__((aligned(16)));
 
 static struct {
-	uint32_t type, reserved;
+	uint32_t type, in_sector;
 	uint64_t sector;
 } header[SLOTS] __attribute__((aligned(16)));
 static volatile uint8_t status[SLOTS];
@@ -56,7 +57,7 @@ static void negotiate(void)
 	}
 	if (!(features & F_VERSION_1))
 		panic("disk: the device does not offer VIRTIO_F_VERSION_1");
-	features &= F_VERSION_1 | F_FLUSH;
+	features &= F_VERSION_1 | F_FLUSH | (options.disk_map ? F_SHARING : 0);
 	for (unsigned i = 0; i < 2; i++) {
 		reg_write(disk.driver_features_select, i);
 		reg_write(disk.driver_features, features >> 32 * i);
@@ -97,20 +98,54 @@ uint64_t blk_bytes(void) { return capacity; }
 
 bool blk_can_flush(void) { return features & F_FLUSH; }
 
-void blk_submit(unsigned slot, enum blk_type type, uint64_t at, size_t bytes)
+bool blk_can_share(void) { return (features & F_SHARING) == F_SHARING; }
+
+uint32_t blk_config(unsigned offset) { return mmio_read(disk.config + offset); }
+
+static void offer(unsigned slot, enum blk_type type, uint64_t at)
 {
 	header[slot].type = type;
+	header[slot].in_sector = at % SECTOR;
 	header[slot].sector = at / SECTOR;
 	status[slot] = 0xff;
 	in_flight[slot] = true;
-	queue.desc[3 * slot].next = 3 * slot + (type == BLK_FLUSH ? 2 : 1);
-	queue.desc[3 * slot + 1].bytes = bytes;
-	queue.desc[3 * slot + 1].flags = NEXT | (type == BLK_READ ? DEVICE_WRITES : 0);
 	queue.avail.ring[queue.avail.index % QUEUE_SIZE] = 3 * slot;
 	asm volatile("" : : : "memory"); /* x86 keeps stores in order; the compiler must as well */
 	queue.avail.index++;
 	asm volatile("mfence" : : : "memory");
 	reg_write(disk.notify, 0);
+}
+
+void blk_submit(unsigned slot, enum blk_type type, uint64_t at, size_t bytes)
+{
+	queue.desc[3 * slot].next = 3 * slot + (type == BLK_FLUSH ? 2 : 1);
+	queue.desc[3 * slot + 1].bytes = bytes;
+	queue.desc[3 * slot + 1].flags = NEXT | (type == BLK_READ ? DEVICE_WRITES : 0);
+	offer(slot, type, at);
+}
+
+/* Inserts a spare descriptor after the header of slot 0. */
+static void insert(unsigned spare, const void *buffer, size_t bytes, uint16_t flags)
+{
+	if (!bytes)
+		return;
+	queue.desc[spare].address = (uint64_t)buffer;
+	queue.desc[spare].bytes = bytes;
+	queue.desc[spare].flags = NEXT | flags;
+	queue.desc[spare].next = queue.desc[0].next;
+	queue.desc[0].next = spare;
+}
+
+uint8_t blk_call(enum blk_type type, uint64_t at, const void *in, size_t in_bytes, void *out, size_t out_bytes)
+{
+	uint8_t result;
+	queue.desc[0].next = 2;
+	insert(3 * SLOTS, out, out_bytes, DEVICE_WRITES);
+	insert(3 * SLOTS + 1, in, in_bytes, 0);
+	offer(0, type, at);
+	while (blk_collect(&result) < 0)
+		blk_wait();
+	return result;
 }
 
 int blk_collect(uint8_t *result)

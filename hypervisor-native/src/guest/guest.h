@@ -11,6 +11,7 @@
  *		    generation table of the disk blocks, 4 bytes a block
  *		    fill, fill_mib, written once; continues above 4 GiB
  *	end of RAM  working set, ws_mib, rewritten for ever
+ *	0xc0000000  chunks mapped from the disk, disk_map
  *	0xd0000000  virtio-mmio devices (addresses come by the command line); those of PCI lie where the firmware put them
  *	0xfec00000  IOAPIC
  *	0xfee00000  LAPIC
@@ -67,7 +68,7 @@ static inline void mmio_write(uint64_t at, uint32_t value) { *(volatile uint32_t
 /* options.c: the command line */
 struct options {
 	uint64_t fill_mib, ws_mib, rate_mibs, seed, random_pct, disk_read, disk_kibs, disk_ws_mib, hb_ms, tick_us, run_s, check_s,
-		attack_steps, tsc_khz;
+		attack_steps, disk_map, tsc_khz;
 };
 struct device {
 	uint64_t base;
@@ -110,11 +111,15 @@ bool next_pci_device(unsigned *slot, unsigned type, struct virtio *virtio); /* a
 #define SLOTS 8
 #define SECTOR 512UL
 #define BUFFER (256 * 1024UL)
-enum blk_type { BLK_READ = 0, BLK_WRITE = 1, BLK_FLUSH = 4 };
+enum blk_type { BLK_READ = 0, BLK_WRITE = 1, BLK_FLUSH = 4, BLK_MAP = 0x5300, BLK_UNMAP, BLK_QUERY, BLK_PREFETCH };
 extern uint8_t blk_buffer[SLOTS][BUFFER];
 void blk_init(const struct virtio *device);
 uint64_t blk_bytes(void); /* 0: no disk */
 bool blk_can_flush(void);
+bool blk_can_share(void);
+uint32_t blk_config(unsigned offset);
+/* Sends a request and returns its status. No other request may be in flight. `at` is in bytes. */
+uint8_t blk_call(enum blk_type type, uint64_t at, const void *in, size_t in_bytes, void *out, size_t out_bytes);
 void blk_submit(unsigned slot, enum blk_type type, uint64_t at, size_t bytes);
 int blk_collect(uint8_t *status); /* a slot with a completed request, or -1; status 0 is success */
 void blk_wait(void);		  /* waits until a request completes */
@@ -146,6 +151,10 @@ void disk_start(uint64_t table, uint64_t time);
 bool disk_step(uint64_t time);
 void disk_collect(void);
 void disk_drain(void);
+
+/* sharing.c */
+void sharing_start(void);
+void sharing_check(void);
 
 /* attack.c */
 void attack_init(const char *command_line, uint64_t ram_bytes);

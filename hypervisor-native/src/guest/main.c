@@ -98,6 +98,7 @@ static void heartbeat(uint64_t time)
 		next_heartbeat = time + period; /* skip the heartbeats missed during a pause */
 	max_gap = g > max_gap ? g : max_gap;
 	gap = 0;
+	sharing_check();
 	print("hb n=%lu t_ms=%lu units=%lu gap_us=%lu max_gap_us=%lu wrote_mib=%lu ws_pass=%lu checked=%lu errors=%lu "
 	      "disk_wrote=%lu disk_checked=%lu disk_errors=%lu\n",
 	      ++heartbeats, ticks_to_us(time - boot) / 1000, units, ticks_to_us(g), ticks_to_us(max_gap), wrote_pages * PAGE / MIB,
@@ -159,6 +160,8 @@ _Noreturn void guest_main(void)
 	print("stardust test guest: memory=%luMiB seed=%lu tsc_khz=%lu disks=%lu\n", (low_end + high_bytes + MIB - 1) / MIB, options.seed, tsc_khz, disks);
 	if (options.disk_read && disks)
 		disk_print_sha256();
+	if (options.disk_map)
+		sharing_start();
 	uint64_t table = memory_init(low_end, high_bytes, disk_table_bytes());
 	if (options.attack_steps)
 		attack_init(command_line, low_end);

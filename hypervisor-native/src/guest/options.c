@@ -27,6 +27,7 @@ static const struct key {
 	{"disk_read", &options.disk_read, 0, 1},
 	{"disk_kibs", &options.disk_kibs, 0, 1000000},
 	{"disk_ws_mib", &options.disk_ws_mib, 1, 65536},
+	{"disk_map", &options.disk_map, 0, 1024},
 	{"hb_ms", &options.hb_ms, 20, 3600000},
 	{"tick_us", &options.tick_us, 100, 4000000},
 	{"run_s", &options.run_s, 0, 1000000000},

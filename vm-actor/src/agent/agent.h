@@ -100,6 +100,7 @@ enum {
     OP_RELEASE,
     OP_SET_MACS,
     OP_MOUNT_PERSISTENT,
+    OP_DISK_REQUEST = 19,
 };
 
 /* A stream that the host has opened. Its number is unrelated to its index in the table. */

@@ -16,6 +16,7 @@
 #include "poll.h"
 #include "power.h"
 #include "secrets.h"
+#include "sharing/sharing.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -101,6 +102,7 @@ static int serve_machine(void) {
     }
     hold_allow();
     hotplug_allow();
+    sharing_allow();
     network_begin();
     host_at_devices();
     serve();

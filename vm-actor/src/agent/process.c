@@ -4,6 +4,7 @@
 
 #include "persistent/persistent.h"
 #include "poll.h"
+#include "sharing/sharing.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -100,6 +101,7 @@ bool plan_read(const struct frame *frame, struct plan *plan) {
     if (!has_variable(plan->variables, "PATH")) {
         plan->variables[variables++] = strdup(default_path);
     }
+    sharing_install();
     if (persistent_is_wanted()) {
         add_tools_to_path(plan->variables);
     }
@@ -186,6 +188,9 @@ static void become(const struct plan *plan, int in, int out, int errors, int tol
     }
     environ = plan->variables;
     execvp(plan->arguments[0], plan->arguments);
+    if (errno == ENOENT && strcmp(plan->arguments[0], PERSISTENT_COMMAND) == 0) {
+        execv("/proc/self/exe", plan->arguments); /* Only guests with persistent memory have it on their PATH. */
+    }
 failed:
     trouble.error = errno;
     if (write(told, &trouble, sizeof trouble) < 0) {

@@ -2,6 +2,7 @@
 #include "agent.h"
 #include "hotplug/job.h"
 #include "little.h"
+#include "sharing/sharing.h"
 #include "workload.h"
 
 #include <stdarg.h>
@@ -61,6 +62,7 @@ void stream_close(struct stream *stream) {
 
 void streams_close(void) {
     jobs_cancel();
+    sharing_cancel();
     for (size_t i = 0; i < MAX_STREAMS; i++) {
         stream_close(&streams[i]);
     }

@@ -12,6 +12,7 @@
 #include "power.h"
 #include "resolver.h"
 #include "setup.h"
+#include "sharing/sharing.h"
 #include "volumes.h"
 #include "workload.h"
 
@@ -232,6 +233,9 @@ void call(const struct frame *frame) {
         break;
     case OP_MOUNT_PERSISTENT:
         mount_persistent(frame->stream);
+        break;
+    case OP_DISK_REQUEST:
+        sharing_call(frame);
         break;
     case OP_SET_UP:
         set_up(frame);

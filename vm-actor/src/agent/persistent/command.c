@@ -2,6 +2,8 @@
 #define _GNU_SOURCE
 #include "persistent.h"
 
+#include "../sharing/sharing.h"
+
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -14,7 +16,8 @@
 
 enum { FAILED = 1, USAGE = 2, NOT_FOUND = 3, NO_SPACE = 6, DEFAULT_MODE = 0600 };
 
-static const char usage[] = "usage: " PERSISTENT_COMMAND " mark NAME SIZE [MODE] | unmark NAME | regions | compact | save | sync | status";
+static const char usage[] = "usage: " PERSISTENT_COMMAND " mark NAME SIZE [MODE] | unmark NAME | regions | compact | save | sync | status\n"
+                            "       " PERSISTENT_COMMAND " query|map|prefetch PATH [OFFSET [LENGTH]]";
 
 /* Replaces control characters, so that a name cannot break a line or drive the terminal. */
 static char *printable(char *text) {
@@ -119,6 +122,19 @@ static int print_status(void) {
     return 0;
 }
 
+static int share(int count, char **arguments) {
+    uint64_t range[] = {0, UINT64_MAX};
+    for (int i = 2; i < count; i++) {
+        range[i - 2] = parse_size(arguments[i]);
+        if (range[i - 2] == 0 && strcmp(arguments[i], "0") != 0) {
+            fprintf(stderr, "invalid %s '%s': use a number of bytes, or a unit as in 64MiB\n", i == 2 ? "offset" : "length",
+                    printable(arguments[i]));
+            return USAGE;
+        }
+    }
+    return sharing_command(arguments[0], arguments[1], range[0], range[1]);
+}
+
 int persistent_command(int count, char **arguments) {
     const char *only = count == 1 ? arguments[0] : "";
     if ((count == 3 || count == 4) && strcmp(arguments[0], "mark") == 0) {
@@ -126,6 +142,10 @@ int persistent_command(int count, char **arguments) {
     }
     if (count == 2 && strcmp(arguments[0], "unmark") == 0) {
         return remove_persistent(arguments[1]) == 0 ? 0 : region_failed("unmark", arguments[1]);
+    }
+    if (count >= 2 && count <= 4
+        && (strcmp(arguments[0], "query") == 0 || strcmp(arguments[0], "map") == 0 || strcmp(arguments[0], "prefetch") == 0)) {
+        return share(count, arguments);
     }
     if (strcmp(only, "regions") == 0) {
         return print_regions();

@@ -225,6 +225,11 @@ public final class DeltaVolume implements Volume {
                 : runBytes(offset, Math.min(length, file.nextHole(at) - at));
     }
 
+    /** Returns how many bytes from {@code offset} this delta has, or the negated length of its gap. */
+    synchronized long run(long offset, long length) {
+        return map.present().contains(offset / BLOCK_BYTES) ? runBytes(offset, length) : -runBytes(offset, length);
+    }
+
     /** Returns how many of these bytes are all present or all absent, from the first on. */
     private long runBytes(long offset, long length) {
         long end = map.present().runEnd(offset / BLOCK_BYTES, DeltaFormat.blocks(offset + length));

@@ -412,6 +412,10 @@ public final class MachineDisk implements Volume {
         return List.copyOf(layers.values());
     }
 
+    synchronized DeltaVolume firstLayer() {
+        return first;
+    }
+
     synchronized OverlaidVolume chunks() {
         return ground;
     }

@@ -25,6 +25,10 @@ final class OverlaidVolume extends ReadOnlyVolume {
         }
     }
 
+    Volume image() {
+        return image;
+    }
+
     synchronized int overlayExtents() {
         return map == null ? 0 : map.count();
     }
@@ -63,7 +67,7 @@ final class OverlaidVolume extends ReadOnlyVolume {
     }
 
     /** Returns how many bytes from {@code offset} the overlay has, or the negated length of its gap. */
-    private long run(long offset, long length) {
+    synchronized long run(long offset, long length) {
         if (map == null) {
             return -length;
         }

@@ -19,6 +19,7 @@ import dev.stardust.hypervisor.virtio.VirtioDevice;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.hypervisor.virtio.blk.BlockDevice;
 import dev.stardust.hypervisor.virtio.blk.BlockSettings;
+import dev.stardust.hypervisor.virtio.blk.ChunkWindow;
 import dev.stardust.hypervisor.virtio.blk.SpaceWatch;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -63,6 +64,7 @@ final class MachineDevices implements AutoCloseable {
     /** The backends of the attached disks by slot. */
     private final Map<Integer, BlockBackend> backends = new TreeMap<>();
 
+    private final ChunkWindow chunkWindow = new ChunkWindow(window -> expose(MemorySlots.CHUNK_WINDOW, window));
     private QueueWorker diskWorker;
     private boolean running;
     private boolean closing;
@@ -111,7 +113,7 @@ final class MachineDevices implements AutoCloseable {
             number++;
         }
         BlockSettings settings = new BlockSettings(disk.serial(), disk.readOnly(), diskQueues, disk.limit());
-        BlockDevice device = new BlockDevice(backend, settings, space);
+        BlockDevice device = new BlockDevice(backend, settings, space, chunkWindow);
         backends.put(attach(slot, disk.serial(), "disk " + number, device, diskWorker), backend);
     }
 
@@ -148,8 +150,7 @@ final class MachineDevices implements AutoCloseable {
     /** Shows a device's window to the guest and to all devices, until the result is closed. */
     private AutoCloseable addWindow(int index, SharedWindow window) {
         MemoryRegion region = window.region();
-        vm.setMemory(MemorySlots.FIRST_WINDOW + index, region, false);
-        memory.addWindow(window);
+        expose(MemorySlots.FIRST_WINDOW + index, window);
         return () -> {
             memory.removeWindow(window);
             if (!closing) {
@@ -173,6 +174,11 @@ final class MachineDevices implements AutoCloseable {
                 vm.removeIoeventfd(to.fd(), address, NOTIFY_WIDTH, queue);
             }
         };
+    }
+
+    private void expose(int memorySlot, SharedWindow window) {
+        vm.setMemory(memorySlot, window.region(), false);
+        memory.addWindow(window);
     }
 
     private void expose(Plugged device) {
@@ -303,6 +309,7 @@ final class MachineDevices implements AutoCloseable {
     public void close() {
         closing = true;
         Resources all = new Resources();
+        all.add(chunkWindow);
         plugged.forEach(p -> all.add(p.resources()));
         all.close();
     }

@@ -24,6 +24,9 @@ final class MemorySlots {
     /** The slot of the BIOS ROM. The RAM slots follow it. */
     static final int ROM = 0;
 
+    /** The slot of the window with the chunks that the guest has mapped from its disks. */
+    static final int CHUNK_WINDOW = 63;
+
     /** A device's window has this slot plus the device's index. */
     static final int FIRST_WINDOW = 64;
 

@@ -1,5 +1,6 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.chunk.memory.MappedChunks;
 import dev.stardust.chunk.memory.MemoryTier;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.vm.layout.DataLayout;
@@ -60,7 +61,8 @@ public final class SharedFolder implements AutoCloseable {
         MemoryTier.discard(folder);
         try (DirectoryStream<Path> left = Files.newDirectoryStream(folder)) {
             for (Path file : left) {
-                if (!file.endsWith(OWNER)) {
+                // Running guests keep their mapped chunks, and later guests must share the same files.
+                if (!file.endsWith(OWNER) && !file.endsWith(MappedChunks.DIRECTORY)) {
                     FileTree.delete(file);
                 }
             }

@@ -3,6 +3,7 @@ package dev.stardust.ops.member;
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.arrival.DiskMender;
 import dev.stardust.chunk.format.DiskFile;
+import dev.stardust.chunk.memory.MappedChunks;
 import dev.stardust.chunk.memory.MemoryTier;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.ChunkPeers;
@@ -91,7 +92,9 @@ final class StorageRuntime {
                 arrivals,
                 components.add(new DiskMender(
                         store, ringTier, arrivals.maps(), () -> chunks.remote().isPresent())),
-                firstReads);
+                firstReads,
+                components.add(
+                        new GuestChunks(arrivals, memory, new MappedChunks(DataLayout.sharedMemory(data), store))));
         BootSets bootSets = new BootSets(firstReads.lists(), ringTier, memory, arrivals.maps());
         disks = new VmDisks(new HostDisks(data, store, ringTier, bootSets, arrivals, firstReads.lists()));
     }

@@ -27,11 +27,14 @@ final class WorkerEventRouter implements WorkersListener {
     private final DiskArrivals arrivals;
     private final DiskMender mender;
     private final FirstReads firstReads;
+    private final GuestChunks guestChunks;
     private volatile Runnable outbox = () -> {};
     private volatile Consumer<String> memorySaved = vm -> {};
 
     /** The arguments are notified of disk reads that find data missing or corrupt. */
-    WorkerEventRouter(HostTiers tiers, DiskArrivals arrivals, DiskMender mender, FirstReads firstReads) {
+    WorkerEventRouter(
+            HostTiers tiers, DiskArrivals arrivals, DiskMender mender, FirstReads firstReads, GuestChunks guestChunks) {
+        this.guestChunks = guestChunks;
         this.mender = mender;
         this.tiers = tiers;
         this.arrivals = arrivals;
@@ -87,6 +90,10 @@ final class WorkerEventRouter implements WorkersListener {
             MissedExtents.pass(body, firstReads::read);
         } else if (name.equals(MissedExtents.DAMAGED)) {
             MissedExtents.pass(body, mender::mend);
+        } else if (name.equals(MissedExtents.PREFETCH)) {
+            MissedExtents.pass(body, guestChunks::prefetch);
+        } else if (name.equals(MissedExtents.MAP)) {
+            MissedExtents.pass(body, guestChunks::map);
         } else if (name.equals(Outbox.EVENT)) {
             outbox.run();
         } else if (name.equals(MemoryOps.SAVED_EVENT)) {

@@ -1,11 +1,14 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.vm.agent.DiskRelay;
+import dev.stardust.vm.export.DiskSharingOp;
 import dev.stardust.vm.guest.ExecInput;
 import dev.stardust.vm.guest.GuestAgents;
 import dev.stardust.vm.guest.GuestCopies;
 import dev.stardust.vm.guest.GuestServices;
 import dev.stardust.vm.guest.GuestSessions;
+import dev.stardust.vm.worker.Workers;
 import java.nio.file.Path;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -31,6 +34,11 @@ public final class GuestWork implements AutoCloseable {
     GuestWork(Path data, SavedBoots boots, LongSupplier clockMs) {
         services = new GuestServices(data, vm -> boots.agentResponded(vm), clockMs);
     }
+
+/** Passes the disk sharing requests of guests to their workers. Internal: not part of the supported API. */
+public void relayDiskRequests(Workers workers) {
+agents().onSetUp((vm, agent) -> DiskRelay.start(agent, request -> DiskSharingOp.send(workers.machine(vm).orElseThrow(), request)));
+}
 
     GuestAgents agents() {
         return services.agents();

@@ -26,6 +26,7 @@ import java.util.UUID;
 public final class DiskOpener implements AutoCloseable {
 
     private final Path segments;
+    private final Path shared;
 
     private final MemoryTierReader memory;
 
@@ -43,6 +44,7 @@ public final class DiskOpener implements AutoCloseable {
      */
     public DiskOpener(Path segments, Path shared) {
         this.segments = segments;
+        this.shared = shared;
         memory = new MemoryTierReader(shared);
     }
 
@@ -64,13 +66,13 @@ public final class DiskOpener implements AutoCloseable {
      * @param events receives {@link MissedExtents} events
      */
     public VolumeBlockBackend openLayers(DiskLayers files, boolean readOnly, DiskEvents events) throws IOException {
-        return new VolumeBlockBackend(
-                files.delta() == null
-                        ? base(ExtentMap.open(files.extents()), events)
-                        : MachineDisk.open(
-                                files,
-                                MachineDisk.Ground.withOverlays(map -> base(map, events)),
-                                readOnly ? Use.READ : Use.WRITE));
+        Volume volume = files.delta() == null
+                ? base(ExtentMap.open(files.extents()), events)
+                : MachineDisk.open(
+                        files,
+                        MachineDisk.Ground.withOverlays(map -> base(map, events)),
+                        readOnly ? Use.READ : Use.WRITE);
+        return new VolumeBlockBackend(volume, new VolumeContent(volume, shared, events, System::nanoTime), null);
     }
 
     /**

@@ -20,6 +20,12 @@ public record MissedExtents(String root, int[] extents) {
     /** The event for extents that a read waits for because they are damaged on this host. */
     public static final String DAMAGED = "damagedExtents";
 
+    /** The event for extents that a guest expects to read soon. */
+    public static final String PREFETCH = "prefetchExtents";
+
+    /** The event for extents that a guest waits to map. */
+    public static final String MAP = "mapExtents";
+
     static final int MOST = 2_048;
 
     /**

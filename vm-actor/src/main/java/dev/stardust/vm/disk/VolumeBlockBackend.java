@@ -7,6 +7,7 @@ import dev.stardust.chunk.volume.Volume;
 import dev.stardust.hypervisor.virtio.blk.BackendFullException;
 import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
+import dev.stardust.hypervisor.virtio.blk.DiskContent;
 import dev.stardust.vm.worker.EventSink;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -25,21 +26,25 @@ public final class VolumeBlockBackend implements BlockBackend {
     /** Null for an unreplicated disk. */
     private final Outbox outbox;
 
+    /** Null unless a worker has opened the disk. */
+    private final VolumeContent content;
+
     private volatile boolean holdsFlushes;
 
     /** Takes ownership of the volume and closes it with the backend. */
     public VolumeBlockBackend(Volume volume) {
-        this(volume, null);
+        this(volume, null, null);
     }
 
-    private VolumeBlockBackend(Volume volume, Outbox outbox) {
+    VolumeBlockBackend(Volume volume, VolumeContent content, Outbox outbox) {
+        this.content = content;
         this.volume = volume;
         this.outbox = outbox;
     }
 
     /** Returns a replacement for this backend that also logs writes to an {@link Outbox} in that directory. */
     public VolumeBlockBackend withOutbox(Path folder, DiskEvents events) {
-        return new VolumeBlockBackend(volume, new Outbox(volume, folder, events));
+        return new VolumeBlockBackend(volume, content, new Outbox(volume, folder, events));
     }
 
     /**
@@ -73,6 +78,11 @@ public final class VolumeBlockBackend implements BlockBackend {
 
     public Volume volume() {
         return volume;
+    }
+
+    @Override
+    public DiskContent content() {
+        return content;
     }
 
     @Override
@@ -136,7 +146,7 @@ public final class VolumeBlockBackend implements BlockBackend {
         }
     }
 
-    private static IOException forDevice(IOException e) {
+    static IOException forDevice(IOException e) {
         if (e instanceof DiskFullException) {
             return new BackendFullException(e);
         }
@@ -145,6 +155,9 @@ public final class VolumeBlockBackend implements BlockBackend {
 
     @Override
     public void close() throws IOException {
+        if (content != null) {
+            content.cancelPrefetch();
+        }
         try (outbox) {
             volume.close();
         }

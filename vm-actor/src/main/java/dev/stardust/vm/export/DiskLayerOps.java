@@ -43,6 +43,7 @@ final class DiskLayerOps {
                 (args, vm, events) -> commit(WorkerCodec.fromTree(args, DiskOps.Commit.class), vm),
                 DiskOps.ENCRYPT,
                 (args, vm, events) -> CompletableFuture.supplyAsync(() -> encrypt(vm)),
+DiskSharingOp.NAME, (args, vm, events) -> DiskSharingOp.handle(args, vm),
                 DiskOps.GROW,
                 one((disk, none) -> disk.grow()),
                 DiskOps.REBASE,

@@ -23,6 +23,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
@@ -89,6 +90,8 @@ public final class GuestAgents {
     private final Executor threads;
     private final LongSupplier clockMs;
 
+    private volatile BiConsumer<String, GuestAgent> onSetUp = (vm, agent) -> {};
+
     // Confined to the event loop.
     private final Map<String, Guest> guests = new HashMap<>();
     private final Map<String, List<Waiter>> waiters = new HashMap<>();
@@ -119,6 +122,11 @@ public final class GuestAgents {
         this.threads = threads;
         this.clockMs = clockMs;
     }
+
+/** Sets an action for each new connection, which runs after any boot was cached. It must not block. */
+public void onSetUp(BiConsumer<String, GuestAgent> action) {
+onSetUp = action;
+}
 
     public void setListener(Listener told) {
         loop.execute(() -> listener = told);
@@ -252,7 +260,10 @@ public final class GuestAgents {
                     GuestConfiguration.identify(guest.agent, guest.vm, guest.spec, source, guest.network);
                 }
             }
-            case SET_TIME -> GuestConfiguration.setTime(guest.agent, guest.vm);
+            case SET_TIME -> {
+GuestConfiguration.setTime(guest.agent, guest.vm);
+onSetUp.accept(guest.vm, guest.agent);
+}
             case PREPARE ->
                 then(
                         guest,

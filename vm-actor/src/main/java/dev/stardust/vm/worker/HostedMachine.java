@@ -12,6 +12,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -87,6 +88,12 @@ public final class HostedMachine {
     public List<BlockBackend> disks() {
         return disks;
     }
+
+/** Finds a disk that the guest sees. Internal: not part of the supported API. */
+public synchronized Optional<BlockBackend> attachedDisk(String serial) {
+int index = spec.disks().stream().map(DiskFiles::serial).toList().indexOf(serial);
+return index < 0 ? Optional.empty() : Optional.of(disks.get(index)).filter(spec.backends(disks, true)::contains);
+}
 
     HardwareChanger<?> changer() {
         return built.changer();

@@ -51,6 +51,11 @@ public interface BlockBackend extends AutoCloseable {
         return length;
     }
 
+    /** Returns the disk's chunks, or null if it does not consist of chunks. Internal: not part of the supported API. */
+    default DiskContent content() {
+        return null;
+    }
+
     /** Blocks until all earlier writes are on stable storage. */
     void flush() throws IOException;
 

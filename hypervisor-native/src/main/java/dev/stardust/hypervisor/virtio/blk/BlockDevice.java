@@ -52,6 +52,7 @@ public final class BlockDevice implements VirtioDevice {
     private final BlockSettings settings;
     private final BlockConfig config;
     private final BlockRequest request;
+    private final BlockSharing sharing;
     private final BlockMetrics metrics = new BlockMetrics();
     private final LongSupplier clockNs;
     private final RateLimiter limiter;
@@ -74,17 +75,28 @@ public final class BlockDevice implements VirtioDevice {
 
     /** Creates a device that reports blocked requests to {@code space}. */
     public BlockDevice(BlockBackend backend, BlockSettings settings, SpaceWatch space) {
-        this(backend, settings, space, System::nanoTime);
+        this(backend, settings, space, null);
     }
 
-    BlockDevice(BlockBackend backend, BlockSettings settings, SpaceWatch space, LongSupplier clockNs) {
+    /**
+     * Also offers the disk sharing extension, if the backend consists of chunks. Internal: not part of the supported API.
+     *
+     * @param window receives the chunks that the guest maps; the caller closes it after the device
+     */
+    public BlockDevice(BlockBackend backend, BlockSettings settings, SpaceWatch space, ChunkWindow window) {
+        this(backend, settings, space, window, System::nanoTime);
+    }
+
+    BlockDevice(
+            BlockBackend backend, BlockSettings settings, SpaceWatch space, ChunkWindow window, LongSupplier clockNs) {
         this.backend = backend;
         this.settings = settings;
         this.clockNs = clockNs;
         config = new BlockConfig(sectorsOf(backend), settings.queues());
         UnsafeBuffer serial = new UnsafeBuffer(new byte[BlockSettings.SERIAL_SIZE]);
         serial.putBytes(0, settings.serial().getBytes(StandardCharsets.US_ASCII));
-        request = new BlockRequest(backend, config, settings.readOnly(), serial);
+        sharing = new BlockSharing(backend, window);
+        request = new BlockRequest(backend, config, sharing, settings.readOnly(), serial);
         limiter = new RateLimiter(settings.limit(), clockNs);
         spaceWaits = new BlockedQueues(settings.queues(), space, clockNs);
         timers = Stream.generate(TimerFd::new).limit(settings.queues()).toArray(TimerFd[]::new);
@@ -107,7 +119,7 @@ public final class BlockDevice implements VirtioDevice {
     @Override
     public long features() {
         long features = F_SIZE_MAX | F_SEG_MAX | F_BLK_SIZE | F_FLUSH | F_TOPOLOGY | F_CONFIG_WCE | F_MQ;
-        return features | (settings.readOnly() ? F_RO : F_DISCARD | F_WRITE_ZEROES);
+        return features | sharing.features() | (settings.readOnly() ? F_RO : F_DISCARD | F_WRITE_ZEROES);
     }
 
     @Override
@@ -122,7 +134,7 @@ public final class BlockDevice implements VirtioDevice {
 
     @Override
     public long readConfig(long offset, int width) {
-        return config.read(offset, width);
+        return offset < BlockSharing.CONFIG ? config.read(offset, width) : sharing.readConfig(offset, width);
     }
 
     @Override
@@ -147,11 +159,13 @@ public final class BlockDevice implements VirtioDevice {
     @Override
     public void activate(long features) {
         request.driverCanFlush((features & F_FLUSH) != 0);
+        sharing.activate(features);
     }
 
     @Override
     public void reset() {
         config.setWriteBack(true);
+        sharing.reset();
         for (int queue = 0; queue < timers.length; queue++) {
             spaceWaits.unblock(queue);
         }
@@ -246,7 +260,7 @@ public final class BlockDevice implements VirtioDevice {
 
     @Override
     public byte[] save() {
-        return new BlockState(config.sectors(), config.writeBack()).toBytes();
+        return new BlockState(config.sectors(), config.writeBack(), sharing.save()).toBytes();
     }
 
     @Override
@@ -257,6 +271,9 @@ public final class BlockDevice implements VirtioDevice {
                     + " sectors, but this disk has " + config.sectors());
         }
         config.setWriteBack(state.writeBack());
+        if (state.sharing() != null) {
+            sharing.restore(state.sharing());
+        }
     }
 
     @Override

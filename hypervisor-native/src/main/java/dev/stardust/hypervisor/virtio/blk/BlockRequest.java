@@ -8,7 +8,7 @@ import org.agrona.concurrent.UnsafeBuffer;
 
 /**
  * Parses and executes a virtio block request (virtio 1.2, section 5.2.6). Call {@link #parse}, then {@link #execute}.
- * One object is reused for successive requests and does not allocate.
+ * One object is reused for successive requests, and standard requests do not allocate.
  *
  * <pre>
  *  readable                                                   writable
@@ -44,6 +44,7 @@ final class BlockRequest {
 
     private final BlockBackend backend;
     private final BlockConfig config;
+    private final BlockSharing sharing;
     private final boolean readOnly;
     private final DirectBuffer serial;
     private final UnsafeBuffer header = new UnsafeBuffer(new byte[HEADER_SIZE + BlockConfig.MAX_RANGES * RANGE_SIZE]);
@@ -54,9 +55,11 @@ final class BlockRequest {
     private long bytes;
     private long writtenBytes;
 
-    BlockRequest(BlockBackend backend, BlockConfig config, boolean readOnly, DirectBuffer serial) {
+    BlockRequest(
+            BlockBackend backend, BlockConfig config, BlockSharing sharing, boolean readOnly, DirectBuffer serial) {
         this.backend = backend;
         this.config = config;
+        this.sharing = sharing;
         this.readOnly = readOnly;
         this.serial = serial;
     }
@@ -113,7 +116,7 @@ final class BlockRequest {
             case T_FLUSH -> flush();
             case T_GET_ID -> getId();
             case T_DISCARD, T_WRITE_ZEROES -> readOnly ? S_UNSUPP : clear();
-            default -> S_UNSUPP;
+            default -> sharing.serves(type) ? sharing.execute(type, chain) : S_UNSUPP;
         };
     }
 
@@ -126,6 +129,9 @@ final class BlockRequest {
         chain.writeLast(status);
         boolean filled = status == S_OK && (type == T_IN || type == T_GET_ID);
         writtenBytes = filled ? chain.writableBytes() : STATUS_SIZE;
+        if (status == S_OK && sharing.serves(type)) {
+            writtenBytes += sharing.responseBytes();
+        }
     }
 
     private boolean onDisk() {
@@ -143,6 +149,9 @@ final class BlockRequest {
     private int write() throws IOException {
         if (readOnly || !onDisk()) {
             return S_IOERR;
+        }
+        if (sharing.isMapped(sector, bytes)) {
+            return SharingRequests.S_MAPPED;
         }
         BlockTransfer.write(backend, sector * BlockDevice.SECTOR_SIZE, chain, HEADER_SIZE);
         return written();
@@ -194,7 +203,12 @@ final class BlockRequest {
             return S_UNSUPP;
         }
         boolean good = sectors(at) <= BlockConfig.MAX_RANGE_SECTORS && config.contains(firstSector(at), sectors(at));
-        return good ? S_OK : S_IOERR;
+        if (!good) {
+            return S_IOERR;
+        }
+        return sharing.isMapped(firstSector(at), sectors(at) * BlockDevice.SECTOR_SIZE)
+                ? SharingRequests.S_MAPPED
+                : S_OK;
     }
 
     private void clearRange(int at) throws IOException {

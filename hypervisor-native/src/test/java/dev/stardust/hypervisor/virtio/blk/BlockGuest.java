@@ -28,7 +28,7 @@ final class BlockGuest implements AutoCloseable {
 
     BlockGuest(BlockSettings settings) {
         new Random(1).nextBytes(disk.bytes());
-        device = new BlockDevice(disk, settings, new SpaceWatch(spaceWaits::add), () -> nowNs += 10_000);
+        device = new BlockDevice(disk, settings, new SpaceWatch(spaceWaits::add), null, () -> nowNs += 10_000);
         driver = new TestGuest(device, memory);
     }
 

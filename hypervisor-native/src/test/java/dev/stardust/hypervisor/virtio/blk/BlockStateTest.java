@@ -33,9 +33,9 @@ class BlockStateTest {
     @Test
     void stateOfANewerVersionIsRefusedWithItsNumber() {
         Exception e = assertThrows(
-                IllegalArgumentException.class, () -> BlockState.parse(hex("03000000 01000000 8000000000000000 00")));
+                IllegalArgumentException.class, () -> BlockState.parse(hex("04000000 01000000 8000000000000000 00")));
         assertEquals(
-                "the saved state of a disk cannot be read: its version is 3, but this Stardust release supports only versions 1 and 2",
+                "the saved state of a disk cannot be read: its version is 4, but this Stardust release supports only versions 1 to 3",
                 e.getMessage());
         assertThrows(IllegalArgumentException.class, () -> BlockState.parse(hex("02000000 02000000 8000000000000000")));
     }

@@ -1,0 +1,45 @@
+package dev.stardust.hypervisor.virtio.blk;
+
+import java.nio.ByteBuffer;
+import java.util.HexFormat;
+
+/**
+ * A range of a disk that is stored in one way. Internal: not part of the supported API.
+ *
+ * @param hash the BLAKE3 of a shared chunk in hex, otherwise zeros
+ */
+public record DiskExtent(Kind kind, long offset, int length, String hash) {
+    /** The size of the largest chunk. */
+    public static final int MAX_CHUNK_BYTES = 64 << 10;
+
+    static final int HASH_BYTES = 32;
+    static final int RECORD_BYTES = 48;
+
+    /** Guests see the ordinals. */
+    public enum Kind {
+        /** Zeros that take no space. */
+        HOLE,
+        /** An unchanged chunk of the image or snapshot that the disk is based on. */
+        SHARED,
+        /** Data that the guest wrote, or a chunk that it has partly overwritten. */
+        PRIVATE
+    }
+
+    public static DiskExtent withoutHash(Kind kind, long offset, int length) {
+        return new DiskExtent(kind, offset, length, "00".repeat(HASH_BYTES));
+    }
+
+    public long end() {
+        return offset + length;
+    }
+
+    boolean overlaps(long from, long bytes) {
+        return bytes > 0 && from < end() && offset < from + bytes;
+    }
+
+    static String readHash(ByteBuffer in) {
+        byte[] hash = new byte[HASH_BYTES];
+        in.get(hash);
+        return HexFormat.of().formatHex(hash);
+    }
+}
