@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.hypervisor.virtio.blk.DiskExtent;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -124,6 +125,31 @@ class DiskDeduplicationTest {
             check();
         }
         assertTrue(committed > passes / 4, committed + " passes were committed");
+    }
+
+    private List<DiskExtent> asTheGuestSeesIt() {
+        DiskOrigin origin = new DiskOrigin(work.disk);
+        List<DiskExtent> extents = new ArrayList<>();
+        for (long at = 0; at < BYTES; at = extents.get(extents.size() - 1).end()) {
+            extents.add(origin.describe(at));
+        }
+        return extents;
+    }
+
+    @Test
+    void guestCannotSeeWhetherTheStoreHasWhatItWrote() throws IOException {
+        write(MIB, Arrays.copyOfRange(work.image, 4 * MIB, 5 * MIB));
+        write(2 * MIB, Disks.random(9, MIB));
+        List<DiskExtent> before = asTheGuestSeesIt();
+
+        assertTrue(work.deduplicate());
+        assertEquals(before, asTheGuestSeesIt());
+
+        work.disk.rebase(work.snapshot());
+        for (DiskExtent extent : asTheGuestSeesIt()) {
+            boolean written = extent.end() > MIB && extent.offset() < 3 * MIB;
+            assertEquals(written ? DiskExtent.Kind.PRIVATE : DiskExtent.Kind.SHARED, extent.kind(), extent::toString);
+        }
     }
 
     @Test

@@ -19,8 +19,8 @@ final class HostileDevices {
     static Map<String, HostileSubject.Factory> all() {
         Map<String, HostileSubject.Factory> all = new TreeMap<>();
         all.put("balloon", HostileBalloon::new);
-        all.put("blk", memory -> new HostileDisk(false));
-        all.put("blk, read-only", memory -> new HostileDisk(true));
+        all.put("blk", memory -> new HostileDisk(memory, false));
+        all.put("blk, read-only", memory -> new HostileDisk(memory, true));
         all.put("console", memory -> new HostileConsole());
         all.put("mem", memory -> new HostileMemory());
         all.put("net", memory -> new HostileNic());

@@ -19,6 +19,7 @@ final class HostileDriver {
     private static final int DATA_END = 0x10_000;
     private static final int STEPS_A_ROUND = 200;
     private static final int ROUNDS_A_CAGE = 40;
+    private static final int CONFIG_BYTES = 192;
     private static final int TURNS = 4;
     private static final int RUNNING = 15;
     private static final long LONGEST_TURN_NS = 20_000_000_000L;
@@ -144,8 +145,8 @@ final class HostileDriver {
         int width = WIDTHS[random.nextInt(WIDTHS.length)];
         switch (random.nextInt(12)) {
             case 0, 1 -> transport.read(offset(), width);
-            case 2 -> transport.read(MmioRegisters.CONFIG + random.nextInt(80), width);
-            case 3 -> transport.write(MmioRegisters.CONFIG + random.nextInt(80), width, number());
+            case 2 -> transport.read(MmioRegisters.CONFIG + random.nextInt(CONFIG_BYTES), width);
+            case 3 -> transport.write(MmioRegisters.CONFIG + random.nextInt(CONFIG_BYTES), width, number());
             case 4 -> serve(random.nextInt(queues()));
             case 5 -> memory.putU64(random.nextInt(HostileCage.RAM_BYTES - 7), number());
             case 6 -> pauseOrRestore();

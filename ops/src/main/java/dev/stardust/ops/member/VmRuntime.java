@@ -97,7 +97,7 @@ final class VmRuntime {
         consoles = components.add(new Consoles(DataLayout.vms(data), blocking));
         SavedBoots boots = new SavedBoots(catalog, settings.fastBoot());
         guests = components.add(new GuestWork(data, boots));
-guests.relayDiskRequests(workers);
+        guests.relayDiskRequests(workers);
         running = new HashSet<>(workers.vms());
         running.addAll(WorkerMove.interrupted(data));
         HostNetwork network = components.add(network(member.address()));

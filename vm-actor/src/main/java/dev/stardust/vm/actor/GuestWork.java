@@ -35,10 +35,11 @@ public final class GuestWork implements AutoCloseable {
         services = new GuestServices(data, vm -> boots.agentResponded(vm), clockMs);
     }
 
-/** Passes the disk sharing requests of guests to their workers. Internal: not part of the supported API. */
-public void relayDiskRequests(Workers workers) {
-agents().onSetUp((vm, agent) -> DiskRelay.start(agent, request -> DiskSharingOp.send(workers.machine(vm).orElseThrow(), request)));
-}
+    /** Passes the disk sharing requests of guests to their workers. Internal: not part of the supported API. */
+    public void relayDiskRequests(Workers workers) {
+        agents().onSetUp((vm, agent) -> DiskRelay.start(
+                agent, request -> DiskSharingOp.send(workers.machine(vm).orElseThrow(), request)));
+    }
 
     GuestAgents agents() {
         return services.agents();

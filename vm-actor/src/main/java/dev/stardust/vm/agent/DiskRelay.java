@@ -40,14 +40,18 @@ public final class DiskRelay {
     }
 
     private void call(AgentFields response) {
-        var unused = agent.ask(DISK_REQUEST, response).thenAcceptAsync(fields -> fields.stream()
-                .filter(field -> field.tag() == AgentFields.BYTES)
-                .findFirst()
-                .ifPresent(request -> serve(request.bytes())), PACED);
+        var unused = agent.ask(DISK_REQUEST, response)
+                .thenAcceptAsync(
+                        fields -> fields.stream()
+                                .filter(field -> field.tag() == AgentFields.BYTES)
+                                .findFirst()
+                                .ifPresent(request -> serve(request.bytes())),
+                        PACED);
     }
 
     private void serve(byte[] request) {
-        CompletableFuture.completedStage(request).thenCompose(disks)
+        CompletableFuture.completedStage(request)
+                .thenCompose(disks)
                 .exceptionally(failure -> {
                     LOG.debug("cannot serve a guest's disk request", failure);
                     return new byte[] {UNSUPPORTED};

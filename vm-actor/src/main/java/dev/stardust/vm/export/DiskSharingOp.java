@@ -3,7 +3,9 @@ package dev.stardust.vm.export;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.hypervisor.virtio.blk.BlockSettings;
+import dev.stardust.hypervisor.virtio.blk.DiskExtent;
 import dev.stardust.hypervisor.virtio.blk.SharingRequests;
+import dev.stardust.vm.driver.DaxWindow;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -14,6 +16,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
@@ -37,17 +40,23 @@ public final class DiskSharingOp {
     /** Sends a guest's request from the node to the guest's worker. */
     public static CompletionStage<byte[]> send(RemoteMachine machine, byte[] request) {
         return machine.request(NAME, new Payload(request), TIMEOUT)
-                .thenApply(response -> WorkerCodec.fromTree(response, Payload.class).bytes());
+                .thenApply(response ->
+                        WorkerCodec.fromTree(response, Payload.class).bytes());
     }
 
     static CompletionStage<JsonNode> handle(JsonNode args, HostedMachine vm) {
         return CompletableFuture.supplyAsync(() -> {
             try {
-                return WorkerCodec.toTree(new Payload(execute(WorkerCodec.fromTree(args, Payload.class).bytes(), vm)));
+                return WorkerCodec.toTree(new Payload(
+                        execute(WorkerCodec.fromTree(args, Payload.class).bytes(), vm)));
             } catch (IOException e) {
                 throw WorkerException.of("cannot serve a disk request of VM " + vm.name(), e);
             }
         });
+    }
+
+    private static boolean contains(DaxWindow.Part layer, DiskExtent chunk) {
+        return chunk.offset() >= layer.offset() && chunk.end() <= layer.offset() + layer.sizeBytes();
     }
 
     private static byte[] execute(byte[] request, HostedMachine vm) throws IOException {
@@ -58,10 +67,15 @@ public final class DiskSharingOp {
             return new byte[] {NO_SUCH_DISK};
         }
         // The DAX window already shows the layers, at the offsets that they have on the root disk.
-        long windowBytes = serial.equals(Shape.disk(0)) ? WINDOW : 0;
-        SharingRequests.Mapper window = chunk -> chunk.end() <= windowBytes ? chunk.offset() : SharingRequests.Mapper.NO_ADDRESS;
-        ByteBuffer response = ByteBuffer.allocate(1 + SharingRequests.MAX_RESPONSE_BYTES).position(1);
-        int status = new SharingRequests(disk, window).execute(ByteBuffer.wrap(request).position(serialBytes), response);
+        DaxWindow dax = vm.spec().window();
+        List<DaxWindow.Part> layers = dax != null && serial.equals(Shape.disk(0)) ? dax.parts() : List.of();
+        SharingRequests.Mapper window = chunk -> layers.stream().anyMatch(layer -> contains(layer, chunk))
+                ? chunk.offset()
+                : SharingRequests.Mapper.NO_ADDRESS;
+        ByteBuffer response =
+                ByteBuffer.allocate(1 + SharingRequests.MAX_RESPONSE_BYTES).position(1);
+        int status = new SharingRequests(disk, window)
+                .execute(ByteBuffer.wrap(request).position(serialBytes), response);
         return Arrays.copyOf(response.put(0, (byte) status).array(), response.position());
     }
 }

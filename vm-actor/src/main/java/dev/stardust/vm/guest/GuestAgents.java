@@ -123,10 +123,10 @@ public final class GuestAgents {
         this.clockMs = clockMs;
     }
 
-/** Sets an action for each new connection, which runs after any boot was cached. It must not block. */
-public void onSetUp(BiConsumer<String, GuestAgent> action) {
-onSetUp = action;
-}
+    /** Sets an action for each new connection, which runs after any boot was cached. It must not block. */
+    public void onSetUp(BiConsumer<String, GuestAgent> action) {
+        onSetUp = action;
+    }
 
     public void setListener(Listener told) {
         loop.execute(() -> listener = told);
@@ -261,9 +261,9 @@ onSetUp = action;
                 }
             }
             case SET_TIME -> {
-GuestConfiguration.setTime(guest.agent, guest.vm);
-onSetUp.accept(guest.vm, guest.agent);
-}
+                GuestConfiguration.setTime(guest.agent, guest.vm);
+                onSetUp.accept(guest.vm, guest.agent);
+            }
             case PREPARE ->
                 then(
                         guest,

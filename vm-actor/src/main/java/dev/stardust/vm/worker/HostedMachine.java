@@ -89,11 +89,13 @@ public final class HostedMachine {
         return disks;
     }
 
-/** Finds a disk that the guest sees. Internal: not part of the supported API. */
-public synchronized Optional<BlockBackend> attachedDisk(String serial) {
-int index = spec.disks().stream().map(DiskFiles::serial).toList().indexOf(serial);
-return index < 0 ? Optional.empty() : Optional.of(disks.get(index)).filter(spec.backends(disks, true)::contains);
-}
+    /** Finds a disk that the guest sees. Internal: not part of the supported API. */
+    public synchronized Optional<BlockBackend> attachedDisk(String serial) {
+        int index = spec.disks().stream().map(DiskFiles::serial).toList().indexOf(serial);
+        return index < 0
+                ? Optional.empty()
+                : Optional.of(disks.get(index)).filter(spec.backends(disks, true)::contains);
+    }
 
     HardwareChanger<?> changer() {
         return built.changer();

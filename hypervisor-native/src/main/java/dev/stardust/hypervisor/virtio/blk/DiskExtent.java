@@ -15,14 +15,20 @@ public record DiskExtent(Kind kind, long offset, int length, String hash) {
     static final int HASH_BYTES = 32;
     static final int RECORD_BYTES = 48;
 
-    /** Guests see the ordinals. */
     public enum Kind {
         /** Zeros that take no space. */
-        HOLE,
+        HOLE(0),
         /** An unchanged chunk of the image or snapshot that the disk is based on. */
-        SHARED,
+        SHARED(1),
         /** Data that the guest wrote, or a chunk that it has partly overwritten. */
-        PRIVATE
+        PRIVATE(2);
+
+        /** The number that guests see. */
+        final int code;
+
+        Kind(int code) {
+            this.code = code;
+        }
     }
 
     public static DiskExtent withoutHash(Kind kind, long offset, int length) {

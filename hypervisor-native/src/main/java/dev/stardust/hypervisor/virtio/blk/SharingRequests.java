@@ -106,9 +106,7 @@ public final class SharingRequests {
         }
         for (long at = offset; at < disk.sizeBytes() && response.remaining() >= DiskExtent.RECORD_BYTES; ) {
             DiskExtent extent = disk.content().describe(at);
-            response.putLong(extent.offset())
-                    .putInt(extent.length())
-                    .putInt(extent.kind().ordinal());
+            response.putLong(extent.offset()).putInt(extent.length()).putInt(extent.kind().code);
             response.put(HexFormat.of().parseHex(extent.hash()));
             at = extent.end();
         }

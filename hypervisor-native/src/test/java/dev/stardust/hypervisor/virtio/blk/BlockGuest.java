@@ -18,6 +18,7 @@ final class BlockGuest implements AutoCloseable {
 
     final HeapDisk disk = new HeapDisk(DISK_BYTES);
     final GuestMemory memory = GuestMemory.create(1 << 20);
+    final ChunkWindow window = new ChunkWindow(memory::addWindow);
     final BlockDevice device;
     final TestGuest driver;
 
@@ -27,8 +28,13 @@ final class BlockGuest implements AutoCloseable {
     long nowNs = 1_000;
 
     BlockGuest(BlockSettings settings) {
+        this(settings, false);
+    }
+
+    BlockGuest(BlockSettings settings, boolean sharing) {
         new Random(1).nextBytes(disk.bytes());
-        device = new BlockDevice(disk, settings, new SpaceWatch(spaceWaits::add), null, () -> nowNs += 10_000);
+        device = new BlockDevice(
+                disk, settings, new SpaceWatch(spaceWaits::add), sharing ? window : null, () -> nowNs += 10_000);
         driver = new TestGuest(device, memory);
     }
 
@@ -96,6 +102,7 @@ final class BlockGuest implements AutoCloseable {
     @Override
     public void close() {
         driver.close();
+        window.close();
         memory.close();
     }
 }

@@ -6,6 +6,7 @@ import org.agrona.concurrent.UnsafeBuffer;
 
 /** An in-memory disk that validates requests, counts calls and can inject failures. */
 public final class HeapDisk implements BlockBackend {
+    private final HeapContent content = new HeapContent(this);
     private byte[] bytes;
     private int flushes;
     private int transfers;
@@ -39,6 +40,11 @@ public final class HeapDisk implements BlockBackend {
 
     public void resize(int sizeBytes) {
         bytes = Arrays.copyOf(bytes, sizeBytes);
+    }
+
+    @Override
+    public HeapContent content() {
+        return content;
     }
 
     @Override

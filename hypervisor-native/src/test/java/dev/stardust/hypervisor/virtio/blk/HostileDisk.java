@@ -9,6 +9,7 @@ import dev.stardust.hypervisor.virtio.TestGuest;
 import dev.stardust.hypervisor.virtio.VirtioDevice;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.HexFormat;
 import java.util.Random;
 
 /** A block device for fuzzing, whose backend checks that all requests are in bounds. */
@@ -28,9 +29,15 @@ public final class HostileDisk implements HostileSubject {
 
     private final HeapDisk disk = new HeapDisk(DISK_BYTES);
     private final BlockDevice device;
+    private final ChunkWindow window;
 
-    public HostileDisk(boolean readOnly) {
-        device = new BlockDevice(disk, new BlockSettings("hostile", readOnly, QUEUES, RateLimit.NONE));
+    public HostileDisk(GuestMemory memory, boolean readOnly) {
+        window = new ChunkWindow(memory::addWindow);
+        device = new BlockDevice(
+                disk,
+                new BlockSettings("hostile", readOnly, QUEUES, RateLimit.NONE),
+                new SpaceWatch(waits -> {}),
+                window);
     }
 
     @Override
@@ -40,17 +47,43 @@ public final class HostileDisk implements HostileSubject {
 
     @Override
     public void putRequest(int queue, TestChain chain, Random random) {
+        if (random.nextBoolean()) {
+            putSharingRequest(chain, random);
+            return;
+        }
         int type = TYPES[random.nextInt(TYPES.length)];
         chain.readable(header(type, DISK_BYTES / BlockDevice.SECTOR_SIZE - random.nextInt(12)));
         for (int i = random.nextInt(TestChain.MAX_LENGTH - 1); i > 0; i--) {
             int length = BlockDevice.SECTOR_SIZE * random.nextInt(4);
             switch (type) {
-                case BlockRequest.T_OUT -> chain.readable(new byte[length]);
+                case BlockRequest.T_OUT -> chain.readable(bytes(random, length));
                 case BlockRequest.T_DISCARD, BlockRequest.T_WRITE_ZEROES -> chain.readable(ranges(random));
                 default -> chain.writable(length);
             }
         }
         chain.writable(1);
+    }
+
+    /** Maps the chunks that other requests write to. If a write got through, the next restore would fail. */
+    private void putSharingRequest(TestChain chain, Random random) {
+        int type = SharingRequests.T_MAP_SHARED + random.nextInt(4);
+        int offset = DISK_BYTES - BlockDevice.SECTOR_SIZE * random.nextInt(12);
+        chain.readable(header(type, offset / BlockDevice.SECTOR_SIZE));
+        if (random.nextInt(4) == 0) {
+            chain.readable(bytes(random, random.nextBoolean() ? DiskExtent.HASH_BYTES : random.nextInt(300)));
+        } else if (type == SharingRequests.T_PREFETCH) {
+            chain.readable(ranges(random));
+        } else if (type != SharingRequests.T_QUERY_DEDUP) {
+            chain.readable(HexFormat.of()
+                    .parseHex(disk.content().describe(offset % DISK_BYTES).hash()));
+        }
+        chain.writable(random.nextInt(random.nextBoolean() ? 64 : 8_000)).writable(1);
+    }
+
+    private static byte[] bytes(Random random, int length) {
+        byte[] bytes = new byte[length];
+        random.nextBytes(bytes);
+        return bytes;
     }
 
     private static byte[] ranges(Random random) {
@@ -94,5 +127,7 @@ public final class HostileDisk implements HostileSubject {
     }
 
     @Override
-    public void close() {}
+    public void close() {
+        window.close();
+    }
 }
