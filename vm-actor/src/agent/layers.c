@@ -6,6 +6,7 @@
 #include "little.h"
 #include "modules.h"
 #include "options.h"
+#include "window.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -151,7 +152,9 @@ bool layers_mount(const char *target, unsigned long flags, const char *options) 
         || mount(partition_path(disk, WRITABLE_PARTITION), "disk", "ext4", flags, text) < 0) {
         return report("mount the writable file system of", disk);
     }
-    if (!mount_layers(&table, disk, "", lower)) {
+    char window[PATH_BYTES];
+    bool mapped = window_find(window, sizeof window) && mount_layers(&table, window, "dax", lower);
+    if (!mapped && !mount_layers(&table, disk, "", lower)) {
         return false;
     }
     if ((flags & MS_RDONLY) != 0) {
