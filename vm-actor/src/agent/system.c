@@ -134,6 +134,27 @@ static void connections(struct fields *fields) {
     }
 }
 
+/* Counts the connections to other machines that are being accepted, are established or still have data to send. */
+static uint64_t external_connections(const char *table) {
+    enum { ESTABLISHED = 1, SYN_RECEIVED = 3, FIN_WAIT_1 = 4 };
+    FILE *in = fopen(table, "re");
+    char line[LINE_BYTES];
+    uint64_t count = 0;
+    while (in != NULL && fgets(line, sizeof line, in) != NULL) {
+        char local[33];
+        char remote[33];
+        unsigned int state;
+        if (sscanf(line, " %*u: %32[0-9A-F]:%*x %32[0-9A-F]:%*x %x", local, remote, &state) == 3) {
+            bool loopback = strcmp(local, remote) == 0 || (strlen(remote) == 8 && strcmp(remote + 6, "7F") == 0);
+            count += !loopback && (state == ESTABLISHED || state == SYN_RECEIVED || state == FIN_WAIT_1);
+        }
+    }
+    if (in != NULL) {
+        fclose(in);
+    }
+    return count;
+}
+
 static void metrics(uint32_t stream) {
     struct fields fields;
     fields_begin(&fields);
@@ -143,6 +164,7 @@ static void metrics(uint32_t stream) {
     root(&fields);
     network(&fields);
     connections(&fields);
+    metric(&fields, "tcp_external_connections", external_connections("/proc/net/tcp") + external_connections("/proc/net/tcp6"));
     send_fields(F_DONE, stream, &fields);
 }
 

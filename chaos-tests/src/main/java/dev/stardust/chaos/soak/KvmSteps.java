@@ -28,6 +28,7 @@ final class KvmSteps {
             new Step("clone", KvmSteps::cloneVm),
             new Step("pack", KvmSteps::pack),
             new Step("balloon", KvmSteps::balloon),
+            new Step("sleep", KvmSteps::sleep),
             // Steps that need the second node come last, so that the others run without it.
             new Step("migrate", KvmSteps::migrate),
             new Step("persistent", KvmSteps::persistent),
@@ -84,6 +85,21 @@ final class KvmSteps {
         cluster.exec("server", "echo served >/var/www/page");
         expect("served", cluster.fetch("http://127.0.0.1:8081/page"));
         expect("served", cluster.fetch("http://10.0.2.15:8081/page"));
+    }
+
+    private static void sleep(KvmCluster cluster) throws IOException, InterruptedException {
+        cluster.run("-d --name sleeper -p 8082:80 busybox httpd -f -h /dev/shm");
+        cluster.exec("sleeper", "echo awake >/dev/shm/page; " + MARK_MEMORY);
+        for (String address : List.of("127.0.0.1", "10.0.2.15")) {
+            cluster.cli("sleep sleeper");
+            expect("sleeping", cluster.inspect("sleeper").path("state").asText());
+            expect("awake", cluster.fetch("http://" + address + ":8082/page"));
+        }
+        cluster.cli("pause sleeper");
+        cluster.cli("unpause sleeper");
+        cluster.cli("sleep sleeper");
+        expect("resumed", cluster.exec("sleeper", READ_MARK));
+        requireConfinedOnKvm(cluster, "sleeper");
     }
 
     private static void folder(KvmCluster cluster) throws IOException, InterruptedException {

@@ -115,12 +115,16 @@ class EncryptedClusterTest {
         plant("a", "/stopped");
         cli("stop a --timeout 0").ok();
         plant("b", "/running");
+        run("dozing", "--memory 128MiB");
+        plant("dozing", "/dev/shm/asleep");
+        cli("sleep dozing").ok();
         String control = markers.findIn(first.data());
         for (String expected : List.of(
                 "sealed in segments/",
                 "memory in bases/",
                 "stopped in vms/a/",
                 "running in vms/b/",
+                "asleep in records/dozing/",
                 "variable in raft/",
                 "variable in records/")) {
             assertTrue(control.contains(expected), expected + " is missing from:\n" + control);
@@ -138,11 +142,15 @@ class EncryptedClusterTest {
         assertReads("b", "/sealed", "/running", "/dev/shm/memory");
         cli("cluster reset-key --yes").refused(4, "encrypted");
 
+        cli("wake dozing").ok();
+        cli("sleep dozing").ok();
         plant("b", "/later");
         cli("snapshot create b").ok();
         cli("clone b-1 --name c").ok();
         assertReads("c", "/sealed", "/running", "/later", "/dev/shm/memory");
         assertNoMarkers();
+        assertReads("dozing", "/dev/shm/asleep");
+        cli("rm --force dozing").ok();
     }
 
     @Test

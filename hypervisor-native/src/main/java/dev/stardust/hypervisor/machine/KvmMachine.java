@@ -134,6 +134,11 @@ public final class KvmMachine implements ExtensibleMachine {
         return life.status();
     }
 
+    /** Returns the kernel's ids of the vCPU threads. Internal: not part of the supported API. */
+    public List<Integer> vcpuThreads() {
+        return vcpus.tids();
+    }
+
     private long exits() {
         return vcpus.exits();
     }

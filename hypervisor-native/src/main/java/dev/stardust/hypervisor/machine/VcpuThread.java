@@ -57,7 +57,7 @@ final class VcpuThread {
 
     private volatile Command command = Command.PARK;
     private boolean parked = true;
-    private int tid;
+    private volatile int tid;
     private final AtomicLong exits = new AtomicLong();
 
     VcpuThread(String machine, int id, KvmVcpu vcpu, ExitHandler handler) {
@@ -281,5 +281,10 @@ final class VcpuThread {
         } finally {
             lock.unlock();
         }
+    }
+
+    /** Returns the kernel's id of the thread, or 0 until it has started. */
+    int tid() {
+        return tid;
     }
 }

@@ -78,4 +78,8 @@ final class VcpuThreads {
         return exitsOfRemoved.get()
                 + threads.stream().mapToLong(VcpuThread::exits).sum();
     }
+
+    List<Integer> tids() {
+        return threads.stream().map(VcpuThread::tid).toList();
+    }
 }

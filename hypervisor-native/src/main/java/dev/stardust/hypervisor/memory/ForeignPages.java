@@ -77,6 +77,11 @@ public final class ForeignPages {
         pages.forEachRun((first, count) -> move(SYS_PROCESS_VM_READV, first, count, to));
     }
 
+    /** Copies consecutive pages from the other process to the address {@code to}. */
+    public void read(long firstPage, long count, long to) {
+        move(SYS_PROCESS_VM_READV, firstPage, count, to - (firstPage << DirtyBitmap.PAGE_SHIFT));
+    }
+
     /** Copies pages to the other process from the same offsets in the local memory that starts at {@code from}. */
     public void write(long firstPage, long count, long from) {
         move(SYS_PROCESS_VM_WRITEV, firstPage, count, from);

@@ -248,8 +248,8 @@ final class SendSession {
         }
         PageRange memory = PageRange.of(machine.memory());
         String formerBase = vm.formerBase();
-        BaseMemory base =
-                resources.add(BaseMemory.map(formerBase == null ? vm.spec().base() : formerBase, memory));
+        BaseMemory base = resources.add(BaseMemory.map(
+                formerBase == null && !vm.spec().wakes() ? vm.spec().base() : formerBase, memory));
         encoder = resources.add(
                 new PageEncoder(memory, base.range(), KeyedHasher.random(), PageCompression.LINES, FRAME_BYTES, out));
         log = resources.add(new SourceLog(Path.of(vm.spec().serialLog())));
@@ -260,6 +260,9 @@ final class SendSession {
         pending = new DirtyBitmap(memory.pages());
         resources.add(vm.claimDirtyLog());
         machine.memory().addTouched(pending);
+        if (vm.spec().wakes()) {
+            vm.addBaseData(pending);
+        }
         if (formerBase != null) {
             // The target starts as the base, but an untouched page of this RAM is zero.
             BaseMemory.addData(formerBase, pending);

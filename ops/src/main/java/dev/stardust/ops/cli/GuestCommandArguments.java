@@ -17,8 +17,14 @@ final class GuestCommandArguments {
     private static final String END_OF_OPTIONS = "--";
 
     /** After the image, these options belong to the guest command, so that existing command lines keep their meaning. */
-    private static final Set<String> ONLY_BEFORE_IMAGE =
-            Set.of("--persistent-memory", "--secure-boot", "--max-cpus", "--max-memory", "--sockets", "--dedup");
+    private static final Set<String> ONLY_BEFORE_IMAGE = Set.of(
+            "--persistent-memory",
+            "--secure-boot",
+            "--max-cpus",
+            "--max-memory",
+            "--sockets",
+            "--idle-timeout",
+            "--dedup");
 
     private GuestCommandArguments() {}
 

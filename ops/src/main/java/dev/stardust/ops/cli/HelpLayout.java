@@ -27,7 +27,9 @@ final class HelpLayout {
 
     private static final List<Group> COMMAND_GROUPS = List.of(
             new Group("Get started", "up down doctor demo help generate-completion"),
-            new Group("Run VMs", "run exec attach console cp stop start restart kill wait rm update device balloon gc"),
+            new Group(
+                    "Run VMs",
+                    "run exec attach console cp stop start restart pause unpause sleep wake kill wait rm update device balloon gc"),
             new Group("Observe VMs", "ps inspect logs port top stats events job explain"),
             new Group("Save and copy VMs", "snapshot clone commit reset memory base pack bundle"),
             new Group("Manage images and storage", "image kernel secure-boot volume tier files df prune"),
@@ -37,7 +39,7 @@ final class HelpLayout {
 
     /** These groups affect only the help. Picocli's argument groups would also change the parsing. */
     private static final List<Group> RUN_OPTION_GROUPS = List.of(
-            new Group("VM options", "--name --detach --rm --label --restart --host"),
+            new Group("VM options", "--name --detach --rm --label --restart --idle-timeout --host"),
             new Group(
                     "Command options",
                     "--interactive --tty --env --env-file --workdir --user --entrypoint --init --stop-signal --stop-timeout"),

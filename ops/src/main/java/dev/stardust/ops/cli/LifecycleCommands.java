@@ -94,7 +94,9 @@ final class LifecycleCommands {
         }
 
         final void stop(ApiClient client, String vm, JsonNode there) {
-            if (there.path("ready").asBoolean()) {
+            // The host resumes a paused or sleeping guest in order to shut it down.
+            if (there.path("ready").asBoolean()
+                    || Set.of("paused", "sleeping").contains(there.path("state").asText())) {
                 shutDown(client, vm, timeS == null ? there.path("stopTimeoutS").asInt(SHUTDOWN_GRACE_S) : timeS);
             } else if (timeS == null || timeS <= 0 || !pressed(client, vm)) {
                 client.ask(Vms.STOP, null, vm);

@@ -225,6 +225,10 @@ public final class Main {
         all.put("stop", LifecycleCommands.Stop.class);
         all.put("start", LifecycleCommands.Start.class);
         all.put("restart", LifecycleCommands.Restart.class);
+        all.put("pause", SleepCommands.Pause.class);
+        all.put("unpause", SleepCommands.Unpause.class);
+        all.put("sleep", SleepCommands.Sleep.class);
+        all.put("wake", SleepCommands.Wake.class);
         all.put("kill", LifecycleCommands.Kill.class);
         all.put("wait", WaitCommand.class);
         all.put("rm", LifecycleCommands.Remove.class);

@@ -14,6 +14,7 @@ final class ResidentCommands {
             """
             attach, balloon, base, clone, deploy, deployment, device, df, drain, events, exec, explain, gc, help, inspect, job, kill,
             logs, memory, migrate, plan, port, prune, ps, rebalance, reset, restart, rm, run, start, stats, stop, tier, top,
+            pause, unpause, sleep, wake,
             update, validate, wait, cluster backup, cluster backups, cluster buckets, cluster restore,
             cluster set, cluster status, image history, image ls, image pull, image rm,
             image tag, kernel ls, commit,

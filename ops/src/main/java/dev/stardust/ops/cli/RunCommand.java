@@ -199,6 +199,12 @@ final class RunCommand implements Callable<Integer> {
     private String restart;
 
     @Option(
+            names = "--idle-timeout",
+            paramLabel = "DURATION",
+            description = "Put the VM to sleep when it has been idle this long, such as 30s or 5m (default: never).")
+    private String idleTimeout;
+
+    @Option(
             names = "--host",
             paramLabel = "HOST",
             description = "Run the VM on this host (default: chosen by the scheduler).")
@@ -417,6 +423,7 @@ final class RunCommand implements Callable<Integer> {
         put(vm, "hypervisor", hypervisor);
         put(vm, "host", host);
         put(vm, "restart", restart);
+        put(vm, "idleTimeout", idleTimeout);
         List<Map<String, Object>> all = ImageOptions.networks(networks, ofImage.ports(), image);
         if (!all.isEmpty()) {
             vm.put("networks", all);

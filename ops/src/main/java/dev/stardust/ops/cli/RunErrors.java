@@ -28,6 +28,7 @@ final class RunErrors {
             Map.entry("hostname", "--hostname"),
             Map.entry("hosts", "--add-host"),
             Map.entry("hypervisor", "--hypervisor"),
+            Map.entry("idleTimeout", "--idle-timeout"),
             Map.entry("image", "IMAGE"),
             Map.entry("kernel", "--kernel"),
             Map.entry("initrd", "--initrd"),

@@ -181,6 +181,26 @@ public final class StardustClient {
         send("POST", path("vms", vm) + "/start", Map.of());
     }
 
+    /** Pauses a VM. It keeps its memory, but uses no CPU. */
+    public void pause(String vm) {
+        send("POST", path("vms", vm) + "/pause", Map.of());
+    }
+
+    /** Resumes a paused VM. */
+    public void unpause(String vm) {
+        send("POST", path("vms", vm) + "/unpause", Map.of());
+    }
+
+    /** Saves a VM to its host's disk and frees its memory, until a connection or a command wakes it. */
+    public void sleep(String vm) {
+        send("POST", path("vms", vm) + "/sleep", Map.of());
+    }
+
+    /** Resumes a sleeping VM. */
+    public void wake(String vm) {
+        send("POST", path("vms", vm) + "/wake", Map.of());
+    }
+
     /** Removes a VM and its disks, even if it is running. Its snapshots and volumes remain. */
     public void remove(String vm) {
         send("DELETE", path("vms", vm) + "?force=true", null);

@@ -2,6 +2,7 @@ package dev.stardust.ops.client;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 
@@ -51,6 +52,11 @@ public final class VmConfig {
     /** Gives the VM a NAT network (default: none), and publishes any ports, such as {@code "8080:80"}. */
     public VmConfig network(String... ports) {
         return with("networks", List.of(Map.of("ports", ports)));
+    }
+
+    /** Puts the VM to sleep when it has been idle for this long, from 1 s to 24 h (default: never). */
+    public VmConfig idleTimeout(Duration timeout) {
+        return with("idleTimeout", timeout.toSeconds() + "s");
     }
 
     /** Runs the VM on this host (default: the scheduler chooses). */

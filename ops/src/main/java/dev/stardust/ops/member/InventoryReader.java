@@ -50,8 +50,8 @@ final class InventoryReader {
                                         "reclaiming VMs", now -> Inventory.reclaim(hostId, records, now)))
                                 .thenCompose(done -> catalog.current()));
         return known.thenCompose(picture -> host.recoverMoves(vm -> picture.isAt(vm.name(), hostId, vm.epoch()))
-                        .thenApply(done -> picture))
-                .thenCombine(host.records(), Read::new)
+                        .thenCompose(done -> host.records())
+                        .thenApply(records -> new Read(picture, records)))
                 .thenCompose(read -> machines(workers).thenApply(machines -> {
                     Map<String, ResolvedSpec> specs = new HashMap<>();
                     read.picture().vms().forEach((name, vm) -> specs.put(name, vm.spec()));

@@ -38,6 +38,16 @@ public final class Vms {
     public static final Operation<Void, Named> POWER_BUTTON = act(
                     "power-button", "Press the VM's power button, which asks the guest to shut down.")
             .withoutQuorum();
+    public static final Operation<Void, Named> PAUSE =
+            act("pause", "Pause a VM. It keeps its memory, but uses no CPU.").withoutQuorum();
+    public static final Operation<Void, Named> UNPAUSE =
+            act("unpause", "Resume a paused VM.").withoutQuorum();
+    public static final Operation<Void, Named> SLEEP = act(
+                    "sleep",
+                    "Save a VM to its host's disk and free its memory, until a connection or a command wakes it.")
+            .withoutQuorum();
+    public static final Operation<Void, Named> WAKE =
+            act("wake", "Resume a sleeping VM.").withoutQuorum();
     public static final Operation<Balloon, Ballooned> BALLOON = Operation.post(
                     "/vms/{vm}/balloon",
                     Balloon.class,

@@ -84,7 +84,9 @@ final class HistoryRoutes {
         return new Summary(
                 name,
                 its.size(),
-                (int) wanted.stream().filter(vm -> vm.state().equals("running")).count(),
+                (int) wanted.stream()
+                        .filter(vm -> Set.of("running", "sleeping").contains(vm.state()))
+                        .count(),
                 its.stream()
                         .mapToLong(vm -> picture.find(Kind.VMS, vm.name())
                                 .map(entry -> Quota.countedMib(entry.spec()))

@@ -204,7 +204,7 @@ final class MemoryRoutes {
     /** Fails unless the VM is either running or stopped. */
     private CompletionStage<Boolean> isRunning(String vm) {
         return vms.get(vm).thenApply(details -> switch (details.vm().state()) {
-            case "running" -> true;
+            case "running", "paused", "sleeping" -> true;
             case "stopped", "ended", "failed" -> false;
             default ->
                 throw new ClusterException(

@@ -22,6 +22,7 @@ import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.DeploymentStatus;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -69,6 +70,10 @@ final class VmRoutes {
                 .on(Vms.STOP, call -> stop(call, HostActor.Verb.STOP, null))
                 .on(Vms.SHUT_DOWN, call -> stop(call, HostActor.Verb.SHUT_DOWN, gracePeriodS(call)))
                 .on(Vms.POWER_BUTTON, call -> stop(call, HostActor.Verb.POWER_BUTTON, null))
+                .on(Vms.PAUSE, call -> suspendOrResume(call, HostActor.Verb.PAUSE))
+                .on(Vms.UNPAUSE, call -> suspendOrResume(call, HostActor.Verb.UNPAUSE))
+                .on(Vms.SLEEP, call -> suspendOrResume(call, HostActor.Verb.SLEEP))
+                .on(Vms.WAKE, call -> suspendOrResume(call, HostActor.Verb.WAKE))
                 .on(Vms.BALLOON, call -> setBalloon(call.word("vm"), call.body().target()));
     }
 
@@ -311,6 +316,13 @@ final class VmRoutes {
         return node.get().catalog().shown().thenCompose(picture -> {
             picture.requireNotRelocating(vm);
             return act(vm, HostActor.Verb.START, null, null);
+        });
+    }
+
+    private CompletionStage<Named> suspendOrResume(Call<?> call, HostActor.Verb verb) {
+        return node.get().catalog().shown().thenCompose(picture -> {
+            picture.requireLevel(HostEntry.DENSITY_LEVEL);
+            return act(call.word("vm"), verb, null, StopCause.requestedBy(RequestAudit.caller(call)));
         });
     }
 

@@ -21,6 +21,7 @@ import dev.stardust.vm.catalog.Quota;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.RolloutEntry;
+import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VmRevision;
 import dev.stardust.vm.spec.Rules;
@@ -136,6 +137,7 @@ public final class DeploymentPlan {
         plan.revision = plan.addsRevision() ? plan.previous + 1 : plan.previous;
         plan.steps.replaceAll(step -> new Step(step.change(), plan.numbered(step), step.before(), step.place()));
         plan.requireQuota();
+        wanted.stream().filter(vm -> vm.ruled().idleTimeoutS() != null).forEach(vm -> requireCanSleep(picture, vm));
         if (wanted.stream().anyMatch(vm -> vm.ruled().gc() != null)) {
             picture.requireLevel(HostEntry.HOTPLUG_LEVEL);
         }
@@ -398,5 +400,13 @@ public final class DeploymentPlan {
             then.addAll(Rollout.addRevision(picture, deployment, revision, options.revision()));
         }
         return new Change<>(when, then, this);
+    }
+
+    private static void requireCanSleep(Picture picture, VmEntry vm) {
+        picture.requireLevel(HostEntry.DENSITY_LEVEL);
+        SaveRestrictions.whySleepless(vm.spec()).ifPresent(why -> {
+            throw new ClusterException(
+                    ErrorCode.USAGE, "VM " + vm.spec().name() + " cannot have an idle timeout: " + why);
+        });
     }
 }

@@ -61,9 +61,11 @@ final class HealthGate {
 
     private boolean isHealthy(VmView view) {
         boolean checked = spec.workload() != null && spec.workload().health() != null;
-        return view.in(VmState.RUNNING, VmState.OUTGOING)
-                && (spec.linux() == null || view.guest().ready())
-                && (!checked || view.guest().health().equals("healthy"));
+        // A VM falls asleep by itself only after its first health check.
+        return view.in(VmState.SLEEPING)
+                || (view.in(VmState.RUNNING, VmState.OUTGOING)
+                        && (spec.linux() == null || view.guest().ready())
+                        && (!checked || view.guest().health().equals("healthy")));
     }
 
     private Optional<VmReply> failed(String why) {

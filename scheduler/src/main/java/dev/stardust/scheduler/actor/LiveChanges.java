@@ -76,7 +76,7 @@ public record LiveChanges(Map<String, Map<String, String>> needsRestart) {
                 .thenCombine(
                         hosts.look(host, step.vm()),
                         (result, view) -> !result.reply().ok()
-                                        || view.filter(seen -> !seen.in(VmState.RUNNING))
+                                        || view.filter(seen -> !seen.in(VmState.RUNNING, VmState.SLEEPING))
                                                 .isPresent()
                                 ? Optional.empty()
                                 : Optional.of(reasons(

@@ -12,9 +12,11 @@ import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.vm.actor.GcRequest;
+import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MoveEntry;
@@ -108,7 +110,8 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
                 Set.of(name),
                 List.of(),
                 new Change<>(List.of(picture.unchanged(Kind.PLACEMENTS, name)), book, null),
-                (catalog, hosts, progress) -> GcRequest.before(GcPolicy.MIGRATION, hosts, picture, name, MAX_GC_S)
+                (catalog, hosts, progress) -> wake(hosts, picture)
+                        .thenCompose(awake -> GcRequest.before(GcPolicy.MIGRATION, hosts, picture, name, MAX_GC_S))
                         .thenCompose(collected -> begin(catalog, hosts, vm, picture.find(Kind.ARRIVALS, name))));
     }
 
@@ -118,6 +121,17 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
         return List.of(
                 new Op.LeaseRenew(lease, RESERVATION_TTL_MS),
                 new Op.Put(Kind.BOOKINGS.key(vm), Kind.BOOKINGS.write(booking), lease));
+    }
+
+    /** The reservation keeps the VM awake. If it does not wake, its host refuses the migration. */
+    private CompletionStage<?> wake(HostDesk hosts, Picture picture) {
+        return picture.allHaveLevel(HostEntry.DENSITY_LEVEL)
+                ? hosts.tell(
+                        attempt.source(),
+                        attempt.vm(),
+                        BEGIN_TIMEOUT,
+                        told -> new HostActor.Act(attempt.vm(), HostActor.Verb.WAKE, told))
+                : CompletableFuture.completedStage(null);
     }
 
     private CompletionStage<Void> begin(Catalog catalog, HostDesk hosts, VmEntry vm, Optional<ArrivalEntry> arrival) {

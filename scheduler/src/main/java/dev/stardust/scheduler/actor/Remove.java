@@ -65,13 +65,15 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
         boolean writes = entry.spec().extras().volumes().stream().anyMatch(v -> !v.readOnly());
         return hosts.look(host, vm)
                 .thenCompose(view -> {
-                    boolean runs = view.filter(v -> v.in(VmState.RUNNING)).isPresent();
+                    boolean runs = view.filter(v -> v.in(VmState.RUNNING, VmState.PAUSED, VmState.SLEEPING))
+                            .isPresent();
                     if (!force
                             && (runs || view.filter(v -> v.in(VmState.STARTING)).isPresent())) {
                         throw new ClusterException(
                                 ErrorCode.CONFLICT,
-                                "cannot remove VM " + vm
-                                        + ": it is running. Stop it first, or run 'stardust rm --force " + vm + "'");
+                                "cannot remove VM " + vm + ": it is "
+                                        + (runs ? view.get().state() : "running")
+                                        + ". Stop it first, or run 'stardust rm --force " + vm + "'");
                     }
                     if (writes && view.filter(v -> v.in(VmState.STOPPING)).isPresent()) {
                         Duration patience =

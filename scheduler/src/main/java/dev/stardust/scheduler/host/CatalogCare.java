@@ -58,6 +58,14 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
         return catalog.now().allHaveLevel(HostEntry.HOTPLUG_LEVEL);
     }
 
+    @Override
+    public Optional<String> keepsAwake(VmRecord vm) {
+        Picture now = catalog.now();
+        return now.allHaveLevel(HostEntry.DENSITY_LEVEL)
+                ? now.goingTo(vm.name()).map(target -> "it is migrating. Try again when the migration has finished")
+                : Optional.of("a host runs an older Stardust version. Upgrade it first");
+    }
+
     private boolean isGuarded(VmRecord vm) {
         return fence != null && entry(vm).filter(VmEntry::failsOver).isPresent();
     }

@@ -96,12 +96,15 @@ public final class DrainPlan {
                             "",
                             "its state is " + view.state() + ", and only running VMs are migrated"));
         }
-        if (view == null || !view.in(VmState.RUNNING)) {
+        if (view == null || !view.in(VmState.RUNNING, VmState.PAUSED, VmState.SLEEPING)) {
             return Optional.of(new Step(
                     vm, Fate.BUSY, "", view == null ? "its host reports no status for it" : "it is " + view.state()));
         }
         if (late) {
             return Optional.of(new Step(vm, Fate.STOPS, "", "the drain's deadline has passed"));
+        }
+        if (view.in(VmState.PAUSED)) {
+            return Optional.of(new Step(vm, Fate.STAYS, "", "it is paused. Run 'stardust unpause " + vm + "'"));
         }
         try {
             picture.requireMovable(vm);

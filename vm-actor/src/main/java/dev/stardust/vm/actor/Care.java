@@ -64,4 +64,14 @@ public interface Care {
     default CompletionStage<Void> collected(String vm, GcStats.Run run) {
         return CompletableFuture.completedStage(null);
     }
+
+    /** Returns why the cluster needs the VM to keep running now, or empty if it may pause or sleep. */
+    default Optional<String> keepsAwake(VmRecord vm) {
+        return Optional.empty();
+    }
+
+    /** Completes when the host has memory for a sleeping VM. If the stage fails, the VM stays asleep. */
+    default CompletionStage<?> admitWake(VmRecord vm) {
+        return CompletableFuture.completedStage(null);
+    }
 }

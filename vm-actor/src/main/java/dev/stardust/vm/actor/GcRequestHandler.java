@@ -21,6 +21,9 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
  * HostActor}.
  */
 final class GcRequestHandler {
+    /** The trigger of the collections in idle guests. */
+    static final String IDLE = "idle";
+
     private static final Duration IDLE_CHECK_INTERVAL = Duration.ofSeconds(5);
 
     /** Samples the CPU time of the guests that have an idle policy. */
@@ -94,7 +97,7 @@ final class GcRequestHandler {
         IdleDetector detector = detectors.computeIfAbsent(vm, name -> new IdleDetector());
         ActorRef<HostActor.Command> self = context.getSelf();
         GcRequest request =
-                new GcRequest(vm, "idle", policy.timeoutS(), context.getSystem().ignoreRef());
+                new GcRequest(vm, IDLE, policy.timeoutS(), context.getSystem().ignoreRef());
         agents.metrics(vm).thenAccept(metrics -> {
             long nowMs = TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
             if (detector.isDue(nowMs, metrics.getOrDefault("cpu_busy_ms", 0L), policy.idleS() * 1000L)) {

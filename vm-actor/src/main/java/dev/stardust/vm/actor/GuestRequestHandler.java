@@ -156,7 +156,10 @@ final class GuestRequestHandler {
             return "no VM " + vm + " on host " + hostId;
         }
         VmView view = kept.view();
-        return HostActor.isExecutingHere(view) || view.in(VmState.STARTING)
+        if (view.in(VmState.PAUSED)) {
+            return VmStatusMessages.paused(vm);
+        }
+        return HostActor.isExecutingHere(view) || view.in(VmState.STARTING, VmState.SLEEPING)
                 ? ""
                 : "VM " + vm + " is not running: its state is " + view.state()
                         + (view.reason().isEmpty() ? "" : " (" + view.reason() + ")");

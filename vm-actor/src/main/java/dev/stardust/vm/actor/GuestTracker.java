@@ -125,6 +125,8 @@ final class GuestTracker {
                         new VmCommand.Apply(
                                 ended, reply -> {})); // The command exited during a migration that was then aborted.
             }
+        } else if (view.in(VmState.PAUSED, VmState.SLEEPING)) {
+            views.computeIfPresent(vm, (name, last) -> new GuestView(false, last.health()));
         } else if (view.in(VmState.STARTING)) {
             commandEnds.remove(vm);
             signals.remove(vm);

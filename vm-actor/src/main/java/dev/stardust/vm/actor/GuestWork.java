@@ -45,6 +45,11 @@ public final class GuestWork implements AutoCloseable {
         return services.agents();
     }
 
+    /** Returns whether a client runs a command in the guest, is attached to it or copies a file. */
+    boolean hasClients(String vm) {
+        return services.sessions().hasOpen(vm) || services.copies().hasOpen(vm);
+    }
+
     /** See {@link GuestSessions#exitDelivered}. */
     CompletionStage<Void> exitDelivered(String vm) {
         return services.sessions().exitDelivered(vm);

@@ -72,7 +72,11 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         /** Presses the virtual power button, which asks the guest to shut down. */
         POWER_BUTTON,
         /** Asks the guest agent to shut the guest down. */
-        SHUT_DOWN
+        SHUT_DOWN,
+        PAUSE,
+        UNPAUSE,
+        SLEEP,
+        WAKE
     }
 
     /**
@@ -188,6 +192,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     private final GcRequestHandler gcRequests;
     private final MemoryRequestHandler memoryRequests;
     private final ReconfigureHandler changes;
+    private final SleepHandler sleep;
     private boolean ready;
 
     private HostActor(
@@ -213,6 +218,9 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         guestRequests = new GuestRequestHandler(hostId, host, vms, this::running, logs, consoles, guests);
         guestTracker =
                 new GuestTracker(guests, host, context.getSelf(), (vm, command) -> forward(vm, command, reply -> {}));
+        sleep = host instanceof LocalVmHost local
+                ? new SleepHandler(context, local, guests, bases, changes, vms, guestTracker)
+                : null;
     }
 
     /**
@@ -235,6 +243,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     @Override
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
+                .onMessage(Command.class, m -> sleep != null && sleep.intercepts(m), m -> this)
                 .onMessage(Command.class, changes::intercepts, m -> this)
                 .onMessage(Reconfigure.class, m -> handled(() -> changes.handle(m, vms.get(m.vm()))))
                 .onMessage(AttachBalloon.class, m -> handled(() -> changes.handle(m, vms.get(m.vm()))))
@@ -330,6 +339,12 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         return true;
     }
 
+    private VmReply missing(String vm) {
+        return ready
+                ? VmReply.failed(vm, ErrorCode.NOT_FOUND, "no VM " + vm + " on host " + hostId)
+                : stillStarting(vm);
+    }
+
     private VmReply stillStarting(String vm) {
         return VmReply.failed(vm, ErrorCode.REFUSED, "host " + hostId + " is still starting. Try again shortly");
     }
@@ -359,6 +374,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
             case START -> start(m);
             case REMOVE -> apply(m, new VmEvent.RemoveRequested());
             case POWER_BUTTON, SHUT_DOWN -> shutDown(m);
+            case PAUSE, UNPAUSE, SLEEP, WAKE -> handled(() -> m.replyTo().tell(missing(m.vm())));
         };
     }
 
@@ -548,10 +564,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     private Behavior<Command> forward(String vm, VmCommand command, Consumer<VmReply> reply) {
         HostedVm kept = vms.get(vm);
         if (kept == null) {
-            reply.accept(
-                    ready
-                            ? VmReply.failed(vm, ErrorCode.NOT_FOUND, "no VM " + vm + " on host " + hostId)
-                            : stillStarting(vm));
+            reply.accept(missing(vm));
         } else {
             kept.actor().tell(command);
         }

@@ -16,7 +16,7 @@ final class IdleDetector {
      */
     synchronized boolean isDue(long nowMs, long busyMs, long idleMs) {
         long usedMs = busyMs - startBusyMs; // Negative after a reboot or restore.
-        if (!measuring || usedMs < 0 || usedMs > idleMs * IDLE_PERCENT / 100) {
+        if (!measuring || isWork(usedMs, idleMs)) {
             workedSinceCollection |= measuring;
             measuring = true;
             startMs = nowMs;
@@ -29,5 +29,10 @@ final class IdleDetector {
     synchronized void collected() {
         measuring = false;
         workedSinceCollection = false;
+    }
+
+    /** Returns whether a guest that used this much CPU time in a period was not idle. */
+    static boolean isWork(long usedMs, long periodMs) {
+        return usedMs < 0 || usedMs > periodMs * IDLE_PERCENT / 100;
     }
 }

@@ -208,6 +208,9 @@ public final class Inventory {
         if (machine.phase() == Phase.FAILED) {
             return new Step.TakeUp(now.in(VmState.FAILED, machine.reason()), VmState.FAILED, true);
         }
+        if (record.state() == VmState.PAUSED && machine.phase() == Phase.PAUSED) {
+            return new Step.TakeUp(now, VmState.PAUSED, true);
+        }
         return new Step.TakeUp(now.in(VmState.RUNNING, machine.reason()), VmState.RUNNING, true);
     }
 
@@ -217,12 +220,12 @@ public final class Inventory {
         }
         VmRecord now = record.at(here.epoch());
         return switch (record.state()) {
-            case STOPPED, ENDED, FAILED -> new Step.TakeUp(now, record.state(), false);
+            case STOPPED, ENDED, FAILED, SLEEPING -> new Step.TakeUp(now, record.state(), false);
             case STOPPING -> new Step.TakeUp(now.in(VmState.STOPPED, record.reason()), VmState.STOPPED, false);
             // The migration was committed, but the guest never ran here. Migration recovery reports the loss to the
             // source.
             case INCOMING -> new Step.TakeUp(record, VmState.INCOMING, false);
-            case STARTING, RUNNING, OUTGOING, GONE ->
+            case STARTING, RUNNING, PAUSED, OUTGOING, GONE ->
                 new Step.TakeUp(now.in(VmState.FAILED, DIED), VmState.FAILED, false);
         };
     }

@@ -2,7 +2,6 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.volume.DiskLayers;
-import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SavedState;
 import dev.stardust.vm.catalog.SpecChange;
@@ -14,7 +13,8 @@ import dev.stardust.vm.hotplug.HotplugHost;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.network.HostNetwork;
 import dev.stardust.vm.persistence.PersistentMemories;
-import dev.stardust.vm.snapshot.Snapshotter;
+import dev.stardust.vm.sleep.Hibernation;
+import dev.stardust.vm.sleep.SleepPorts;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.start.BootKey;
@@ -38,7 +38,6 @@ import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -73,6 +72,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     private final SavedBoots boots;
     private final Workers workers;
     private final WorkerMove moves;
+    private final Hibernation hibernation;
     private final DiskGrowth growth;
     private final SpareLinks spareLinks;
     private final MachineRequests requests;
@@ -148,6 +148,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         this.growth = new DiskGrowth(disks);
         this.spareLinks = new SpareLinks(directories.root());
         this.requests = new MachineRequests(data, chunks, memories, disks, networks, this.hypervisors, workers);
+        this.hibernation = new Hibernation(data, new SleepPorts(network, this.hypervisors), memories, requests, moves);
         this.starter = new MachineStarter(
                 new SpareHost(),
                 requests,
@@ -205,6 +206,9 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         }
         return blocking.run(() -> {
             Files.createDirectories(folder(record.name()));
+            if (record.state().rests()) {
+                hibernation.discard(record.name());
+            }
             records.save(record);
             if (SavedMemories.isLazy(folder(record.name()))
                     && record.state() != VmState.STARTING
@@ -261,12 +265,27 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
 
     @Override
     public CompletionStage<RemoteMachine> boot(VmRecord record) {
-        return blocking.run(() -> requireFreePorts(record.spec()))
+        return blocking.run(() -> {
+                    hibernation.discard(record.name());
+                    requireFreePorts(record.spec());
+                    if (care.rules(record).idleTimeoutS() != null) {
+                        hibernation.ports().relay(record.spec());
+                    }
+                })
                 .thenCompose(free -> synchronizeReplicas(record))
                 .thenCompose(synced -> start(record, StartSource.of(record.spec())));
     }
 
-    private CompletionStage<RemoteMachine> start(VmRecord record, StartSource source) {
+    @Override
+    public CompletionStage<Void> discardSleep(String vm) {
+        return blocking.run(() -> hibernation.discard(vm));
+    }
+
+    Hibernation hibernation() {
+        return hibernation;
+    }
+
+    CompletionStage<RemoteMachine> start(VmRecord record, StartSource source) {
         return blocking.get(
                         () -> disks.hold(record.name(), record.spec().extras().volumes()))
                 .thenCompose(hold -> CompletableFuture.completedStage(record)
@@ -292,7 +311,8 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
 
     private List<ResolvedSpec> runningVms() throws IOException {
         return records.all().values().stream()
-                .filter(other -> other.state() == VmState.RUNNING)
+                .filter(other ->
+                        other.state() == VmState.RUNNING || other.state().isSuspended())
                 .map(VmRecord::spec)
                 .toList();
     }
@@ -300,14 +320,6 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     HotplugHost hotplug() {
         return new HotplugHost(
                 requests, disks, growth, networks, moves, hypervisors, journal, replicas, this::runningVms);
-    }
-
-    /** Records the hotplug step that the worker completed while the node was killed. */
-    private void recordLastStep(VmRecord record, RemoteMachine machine) throws IOException {
-        Optional<ResolvedSpec> actual = journal.unrecorded(record.spec(), machine);
-        if (actual.isPresent()) {
-            records.save(record.withSpec(actual.get()));
-        }
     }
 
     private CompletionStage<Void> synchronizeReplicas(VmRecord record) {
@@ -442,69 +454,23 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
      * @param running the names of those VMs
      */
     public void resume(Set<String> running) throws IOException {
-        for (VmRecord record : records.all().values()) {
-            workers.machine(record.name())
-                    .ifPresent(machine -> takeOver(record.name(), () -> recordLastStep(record, machine)));
-            if (record.state() == VmState.RUNNING && record.spec().extras().hardware() != null) {
-                takeOver(record.name(), () -> recordGrownDisks(record.name()));
-            }
-        }
-        Set<String> inUse = new HashSet<>();
-        for (VmRecord record : records.all().values()) {
-            if (running.contains(record.name())) {
-                replicas.ifPresent(copies -> copies.resume(record.spec(), record.epoch()));
-                if (record.spec().extras().persistentMemory() != null && !moves.isInterrupted(record.name())) {
-                    workers.machine(record.name())
-                            .ifPresent(machine -> takeOver(record.name(), () -> adopt(record, machine)));
-                }
-                // The node may have died during a snapshot.
-                workers.machine(record.name()).ifPresent(machine -> Snapshotter.releaseExport(machine));
-                SavedState.of(record.spec()).ifPresent(saved -> {
-                    inUse.add(saved.memory());
-                    takeOver(record.name(), () -> memories.resume(saved, folder(record.name())));
-                });
-                takeOver(record.name(), () -> requests.windows().resume(record.spec()));
-                takeOver(record.name(), () -> disks.resume(record.spec(), folder(record.name())));
-            }
-        }
-        memories.removeLeftovers(inUse);
+        new VmAdoption(this, records, workers, hotplug()).resume(running);
     }
 
-    private void recordGrownDisks(String vm) throws IOException {
-        VmRecord record = records.find(vm).orElseThrow();
-        ResolvedSpec actual = growth.recover(record.spec());
-        if (!actual.equals(record.spec())) {
-            records.save(record.withSpec(actual));
-        }
-    }
-
-    /** Continues the VMs that were moving between workers when the node stopped, if they are still assigned here. */
+    /** Continues the VMs that were moving between workers, falling asleep or waking when the node stopped, if they are still assigned here. */
     public CompletionStage<Void> recoverMoves(Predicate<VmRecord> assigned) {
         return blocking.run(() -> {
             for (VmRecord record : records.all().values()) {
                 if (moves.isInterrupted(record.name())) {
-                    takeOver(record.name(), () -> moves.recover(placed(record, null), assigned.test(record)));
+                    VmAdoption.takeOver(
+                            record.name(), () -> moves.recover(placed(record, null), assigned.test(record)));
+                }
+                if (hibernation.image(record.name()).exists() || record.state() == VmState.SLEEPING) {
+                    VmAdoption.takeOver(record.name(), () -> new VmAdoption(this, records, workers, hotplug())
+                            .recoverSleep(record, assigned.test(record)));
                 }
             }
         });
-    }
-
-    /** Destroys a machine whose start was interrupted, because its persistent memory may be incomplete. */
-    private void adopt(VmRecord record, RemoteMachine machine) {
-        if (record.state() == VmState.STARTING
-                && machine.status().toCompletableFuture().join().phase() == MachineStatus.Phase.CREATED) {
-            machine.destroy().toCompletableFuture().join();
-        } else {
-            persistent.orElseThrow().adopt(record.spec(), machine);
-        }
-    }
-
-    private static void takeOver(String vm, BlockingTasks.Step step) {
-        try {
-            step.run();
-        } catch (IOException | RuntimeException e) {
-            LOG.error("cannot take over VM {}: {}", vm, e.getMessage());
-        }
     }
 
     /** Destroys the spare guests. VMs keep running. */

@@ -95,4 +95,9 @@ final class MachineHandle {
         released = CompletableFuture.completedFuture(null);
         return pending;
     }
+
+    /** Completes when the previous machine is gone. Never fails. */
+    CompletionStage<Void> released() {
+        return released.exceptionally(failure -> null);
+    }
 }

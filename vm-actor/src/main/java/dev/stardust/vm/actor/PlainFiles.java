@@ -9,6 +9,7 @@ import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.vm.catalog.SavedState;
 import dev.stardust.vm.driver.DaxWindow;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.sleep.SleepImage;
 import dev.stardust.vm.start.WorkerMove;
 import dev.stardust.vm.worker.FileTree;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -87,7 +88,7 @@ public final class PlainFiles {
     private List<Path> memoriesInUse() throws IOException {
         Set<String> used = new VmRecords(DataLayout.records(data))
                 .all().values().stream()
-                        .filter(record -> !record.state().rests())
+                        .filter(record -> !record.state().rests() && record.state() != VmState.SLEEPING)
                         .flatMap(record -> SavedState.of(record.spec()).stream())
                         .map(SavedState::memory)
                         .collect(Collectors.toSet());
@@ -122,6 +123,9 @@ public final class PlainFiles {
         }
         for (Path export : inEach(DataLayout.workers(DataLayout.ram(data)), "base-*")) {
             FileTree.delete(export); // The node stopped during a snapshot.
+        }
+        for (String vm : SleepImage.sleeping(data)) {
+            SleepImage.of(data, vm).encrypt();
         }
         for (Path record : records()) {
             try {
@@ -158,9 +162,9 @@ public final class PlainFiles {
         List<Path> leftovers = list(data, "{raft,raft-[0-9]*}");
         leftovers.remove(raft);
         leftovers.add(DataLayout.migrationCache(data));
-        leftovers.addAll(inEach(DataLayout.vms(data), "{base,left,kernel,initrd,module-[0-9]*}"));
+        leftovers.addAll(inEach(DataLayout.vms(data), "{base,left,woken.mem,kernel,initrd,module-[0-9]*}"));
         leftovers.addAll(inEach(DataLayout.records(data), "{known-*,*.new}"));
-        leftovers.addAll(inEach(DataLayout.workers(data), "known-*"));
+        leftovers.addAll(inEach(DataLayout.workers(data), "{known,sleep}-*"));
         if (WorkerMove.interrupted(data).isEmpty()) {
             leftovers.addAll(inEach(DataLayout.workers(data), "move-*"));
             leftovers.addAll(inEach(DataLayout.records(data), "move"));

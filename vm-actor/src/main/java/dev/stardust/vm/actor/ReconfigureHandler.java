@@ -86,8 +86,12 @@ final class ReconfigureHandler {
                 && refuses(m.vm(), m.reply());
     }
 
+    boolean isChanging(String vm) {
+        return changing.containsKey(vm);
+    }
+
     /** If the VM is changing, delivers the request again afterwards and returns true. */
-    private boolean defers(String vm, HostActor.Command request) {
+    boolean defers(String vm, HostActor.Command request) {
         return changing.containsKey(vm) && changing.get(vm).add(request);
     }
 
@@ -111,7 +115,9 @@ final class ReconfigureHandler {
             return;
         }
         boolean stopped = vm != null && vm.view().in(VmState.STOPPED, VmState.ENDED, VmState.FAILED);
-        String busy = stopped ? "" : whyNotRunning(request.vm(), vm);
+        String busy = stopped || (request.dryRun() && vm != null && vm.view().in(VmState.SLEEPING))
+                ? ""
+                : whyNotRunning(request.vm(), vm);
         Map<String, String> restart = stopped || !busy.isEmpty()
                 ? Map.of()
                 : RestartReasons.of(host.made(vm.record().spec()), request.spec());
@@ -143,7 +149,7 @@ final class ReconfigureHandler {
                 request,
                 has,
                 () -> {
-                    awaitSnapshots(request.vm());
+                    awaitSnapshots(snapshots, request.vm());
                     recorder(false)
                             .record(Reconfiguration.stopped(host.hotplug(), has, request.spec()))
                             .toCompletableFuture()
@@ -228,10 +234,10 @@ final class ReconfigureHandler {
     /** The first response of an agent may start the snapshot for a cached boot. */
     private void awaitIdle(LiveVm vm) throws IOException {
         vm.agent();
-        awaitSnapshots(vm.spec().name());
+        awaitSnapshots(snapshots, vm.spec().name());
     }
 
-    private void awaitSnapshots(String vm) throws IOException {
+    static void awaitSnapshots(BaseSaver snapshots, String vm) throws IOException {
         long startNs = System.nanoTime();
         while (snapshots.isBusy(vm)) {
             if (System.nanoTime() - startNs > SNAPSHOT_TIMEOUT.toNanos()) {

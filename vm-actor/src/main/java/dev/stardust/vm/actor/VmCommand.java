@@ -4,6 +4,7 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.persistence.StartDeferredException;
 import dev.stardust.vm.start.DiskResizeException;
 import dev.stardust.vm.start.StateRefusedException;
@@ -36,6 +37,11 @@ sealed interface VmCommand {
                     || now.extras().mounts()
                     || (now.extras().persistentMemory() != null && !replacesRegions());
             return keeps ? new VmEvent.EndRequested() : new VmEvent.StopRequested();
+        }
+
+        /** Returns whether a VM that runs with the spec {@code now} needs no change. */
+        boolean isMet(ResolvedSpec now) {
+            return !freshDisks && !anew && SpecChange.isMade(now, spec);
         }
 
         /** Returns whether this is a restore or a reset of a VM with persistent memory. */
@@ -73,6 +79,12 @@ sealed interface VmCommand {
 
     /** The start has succeeded, with this machine and spec. */
     record Booted(RemoteMachine machine, ResolvedSpec spec) implements VmCommand {}
+
+    /** A sleeping VM runs again, on this machine. */
+    record Woke(RemoteMachine machine, Consumer<VmReply> reply) implements VmCommand {}
+
+    /** Returns the VM's record after all earlier commands, which the host actor's copy may not reflect yet. */
+    record Inspect(Consumer<VmRecord> reply) implements VmCommand {}
 
     /** The grace period for a shutdown has expired. */
     record GracePeriodExpired(int life) implements VmCommand {}

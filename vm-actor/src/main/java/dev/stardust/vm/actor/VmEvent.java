@@ -56,4 +56,13 @@ public sealed interface VmEvent {
 
     /** The migration to this host was aborted. */
     record IncomingAborted() implements VmEvent {}
+
+    /** The guest is about to be paused. */
+    record Paused(String reason) implements VmEvent {}
+
+    /** The guest was saved to disk. */
+    record FellAsleep(String reason) implements VmEvent {}
+
+    /** A paused or sleeping guest runs again. */
+    record Resumed() implements VmEvent {}
 }

@@ -109,4 +109,9 @@ public interface VmHost {
 
     /** Deletes a named volume and its data. Does nothing if it does not exist. No VM may be using it. */
     CompletionStage<Void> deleteVolume(String volume);
+
+    /** Deletes the saved memory of a sleeping VM, so that it can only boot. */
+    default CompletionStage<Void> discardSleep(String vm) {
+        return CompletableFuture.completedStage(null);
+    }
 }

@@ -14,6 +14,8 @@ final class VmLifecycle {
                 switch (state) {
                     case STARTING -> whileStarting(event);
                     case RUNNING -> whileRunning(event);
+                    case PAUSED -> whilePaused(event);
+                    case SLEEPING -> whileSleeping(event);
                     case OUTGOING -> whileOutgoing(event);
                     case INCOMING -> whileIncoming(event);
                     case STOPPING -> whileStopping(event);
@@ -48,7 +50,33 @@ final class VmLifecycle {
         if (event instanceof VmEvent.MachineFailed) {
             return VmState.FAILED;
         }
+        if (event instanceof VmEvent.Paused) {
+            return VmState.PAUSED;
+        }
+        if (event instanceof VmEvent.FellAsleep) {
+            return VmState.SLEEPING;
+        }
         return event instanceof VmEvent.OutgoingBegun ? VmState.OUTGOING : null;
+    }
+
+    /** The exit of the main command is reported again when the guest runs, and can shut down. */
+    private static VmState whilePaused(VmEvent event) {
+        if (event instanceof VmEvent.Resumed) {
+            return VmState.RUNNING;
+        }
+        return event instanceof VmEvent.OutgoingBegun || event instanceof VmEvent.CommandEnded
+                ? null
+                : whileRunning(event);
+    }
+
+    private static VmState whileSleeping(VmEvent event) {
+        if (event instanceof VmEvent.StartFailed) {
+            return VmState.FAILED;
+        }
+        boolean needsMachine = event instanceof VmEvent.Paused
+                || event instanceof VmEvent.GuestEnded
+                || event instanceof VmEvent.MachineFailed;
+        return needsMachine ? null : whilePaused(event);
     }
 
     private static VmState whileOutgoing(VmEvent event) {

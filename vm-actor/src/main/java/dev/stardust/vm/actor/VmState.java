@@ -19,7 +19,16 @@ public enum VmState {
     /**
      * The VM is no longer on this host: it was removed, it migrated away, or its migration to this host was aborted.
      */
-    GONE;
+    GONE,
+    /** The guest does not execute, but keeps its machine and its memory. */
+    PAUSED,
+    /** The guest's memory is on disk, and the VM has no machine. It continues when it is needed. */
+    SLEEPING;
+
+    /** Returns whether the VM is paused or sleeping. */
+    boolean isSuspended() {
+        return this == PAUSED || this == SLEEPING;
+    }
 
     /** Returns whether the VM is stopped, ended or failed: its disks are on this host, but it has no machine. */
     public boolean rests() {

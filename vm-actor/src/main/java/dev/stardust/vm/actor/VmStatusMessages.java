@@ -19,6 +19,7 @@ final class VmStatusMessages {
             case "StartRequested" -> "cannot start" + why;
             case "RemoveRequested" -> "cannot remove" + why + ". Stop it first";
             case "OutgoingBegun" -> "cannot migrate" + why + ", and only a running VM can be migrated";
+            case "Paused", "FellAsleep", "Resumed" -> "it is " + state.label();
             default -> "cannot apply the event " + what + " to" + why;
         };
     }
@@ -37,8 +38,14 @@ final class VmStatusMessages {
         if (event instanceof VmEvent.MachineFailed e) {
             return e.reason();
         }
+        if (event instanceof VmEvent.Paused e) {
+            return e.reason();
+        }
+        if (event instanceof VmEvent.FellAsleep e) {
+            return e.reason();
+        }
         if (state.isActive()) {
-            return event instanceof VmEvent.Started
+            return event instanceof VmEvent.Started || event instanceof VmEvent.Resumed
                     ? remark.get()
                     : record.reason(); // A running or migrating VM keeps the note on what it is waiting for.
         }
@@ -51,5 +58,10 @@ final class VmStatusMessages {
     static VmEvent notStarted(Throwable failure) {
         boolean conflict = Causes.of(failure) instanceof ClusterException e && e.code() == ErrorCode.CONFLICT;
         return new VmEvent.StartFailed(Causes.text(failure), conflict);
+    }
+
+    /** Returns the error message for a request that a paused guest cannot serve. */
+    static String paused(String vm) {
+        return "VM " + vm + " is paused. Run 'stardust unpause " + vm + "' first";
     }
 }

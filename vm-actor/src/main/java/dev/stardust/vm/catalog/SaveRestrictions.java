@@ -4,10 +4,11 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.vm.spec.VolumeMount;
+import java.util.Optional;
 import java.util.stream.Collectors;
 
-/** The parts of a spec that prevent a VM from being saved or moved. */
-final class SaveRestrictions {
+/** The parts of a spec that prevent a VM from being saved or moved. Internal: not part of the supported API. */
+public final class SaveRestrictions {
     private SaveRestrictions() {}
 
     /** Refuses a VM whose state cannot be saved. */
@@ -49,5 +50,17 @@ final class SaveRestrictions {
                     "VM " + vm.name() + " has volumes (" + names
                             + "), which a base cannot include: use 'stardust snapshot create' instead");
         }
+    }
+
+    /** Returns why a VM's devices prevent it from sleeping, or empty. */
+    public static Optional<String> whySleepless(ResolvedSpec vm) {
+        if (vm.boot().protocol() == BootSpec.Protocol.BIOS) {
+            return Optional.of(
+                    "it boots through a BIOS, so its memory cannot be saved. Boot its CD with --iso-boot=fast");
+        }
+        return vm.extras().folders().stream()
+                .findFirst()
+                .map(mount -> "it mounts a host directory (" + mount.folder()
+                        + "), so its memory cannot be saved. Use a volume instead");
     }
 }

@@ -52,6 +52,18 @@ public sealed interface StartSource {
      */
     record IncomingMigration(Optional<SavedState> base, String tag) implements StartSource {}
 
+    /**
+     * The machine continues a sleeping VM.
+     *
+     * @param memory the file to map as its RAM; null if the RAM is loaded afterwards
+     */
+    record Wake(String memory) implements StartSource {}
+
+    /** Returns whether the new machine waits for the state of a guest that was running. */
+    default boolean continuesGuest() {
+        return this instanceof IncomingMigration || this instanceof Wake;
+    }
+
     /** Whose state a {@link Restore} resumes. */
     enum Origin {
         /** A cached boot. The guest gets its own identity. */

@@ -14,6 +14,10 @@ public enum Capability {
     CHILD_PROCESS,
     /** A saved device state can exceed one chunk, and is stored as a manifest. */
     LARGE_STATE,
+    /** A guest can be paused. */
+    PAUSE,
+    /** A guest can be saved to disk and continued in a new machine. */
+    SLEEP,
     /** A pause syncs the disks, so flushing them earlier shortens it. */
     SYNC_ON_PAUSE,
     /** An incoming machine can map the memory that an earlier migration left on the host. */

@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -48,20 +49,32 @@ public final class MoveOps {
     /** The file with the device state. */
     public static final String STATE = "state";
 
-    static final String MEMORY = "memory";
+    /** The file with the RAM. */
+    public static final String MEMORY = "memory";
+
     static final String BLOCK = "block-";
 
     /** The directory of the files. {@code base} is the saved memory that the VM once started from, or null. */
     public record Location(String directory, String base) {}
 
-    private interface Work {
+    interface FileWork {
+        void on(HostedMachine vm, Location files) throws IOException;
+    }
+
+    interface Work {
         void on(HostedMachine vm, JsonNode args) throws IOException;
     }
 
     private MoveOps() {}
 
-    /** Returns the operations for one worker. */
+    /** Returns these operations and those of {@link SleepOps}, for one worker. */
     public static Map<String, WorkerOp> all() {
+        Map<String, WorkerOp> all = new HashMap<>(SleepOps.all());
+        all.putAll(moves());
+        return all;
+    }
+
+    private static Map<String, WorkerOp> moves() {
         Map<HostedMachine, MoveSource> sources = new ConcurrentHashMap<>();
         return Map.of(
                 PRE_COPY,
@@ -70,7 +83,7 @@ public final class MoveOps {
                                         .directory()))),
                 SAVE, op((vm, args) -> source(sources, vm).save()),
                 RESUME, op((vm, args) -> source(sources, vm).resume()),
-                LOAD, op((vm, args) -> load(vm, WorkerCodec.fromTree(args, Location.class))),
+                LOAD, undisturbed(MoveOps::load),
                 SHAREABLE,
                         (args, vm, events) -> CompletableFuture.completedStage(WorkerCodec.emptyBody()
                                 .put(
@@ -94,7 +107,7 @@ public final class MoveOps {
         });
     }
 
-    private static WorkerOp op(Work work) {
+    static WorkerOp op(Work work) {
         return (args, vm, events) -> CompletableFuture.supplyAsync(() -> {
             try {
                 work.on(vm, args);
@@ -105,24 +118,36 @@ public final class MoveOps {
         });
     }
 
-    private static void load(HostedMachine vm, Location from) throws IOException {
-        CompletableFuture<Void> loaded = new CompletableFuture<>();
-        if (!vm.beforeDestroy(() -> loaded)) {
-            throw new IOException("the VM has stopped");
-        }
-        try {
-            Path directory = Path.of(from.directory());
-            LocalMachine machine = vm.machineAs(LocalMachine.class);
-            loadRam(directory.resolve(MEMORY), machine.memoryToFill());
-            List<MemoryTransfer> blocks = vm.blocks();
-            for (int i = 0; i < blocks.size(); i++) {
-                loadBlock(directory.resolve(BLOCK + i), blocks.get(i));
+    /** Returns an operation during which the machine is not destroyed, so that its memory stays mapped. */
+    static WorkerOp undisturbed(FileWork work) {
+        return op((vm, args) -> {
+            CompletableFuture<Void> finished = new CompletableFuture<>();
+            if (!vm.beforeDestroy(() -> finished)) {
+                throw new IOException("the VM has stopped");
             }
-            machine.restoreState(new MachineState(Files.readAllBytes(directory.resolve(STATE))));
-            vm.setFormerBase(from.base());
-        } finally {
-            loaded.complete(null);
+            try {
+                work.on(vm, WorkerCodec.fromTree(args, Location.class));
+            } finally {
+                finished.complete(null);
+            }
+        });
+    }
+
+    private static void load(HostedMachine vm, Location from) throws IOException {
+        Path directory = Path.of(from.directory());
+        LocalMachine machine = vm.machineAs(LocalMachine.class);
+        loadRam(directory.resolve(MEMORY), machine.memoryToFill());
+        restore(vm, from, Files.readAllBytes(directory.resolve(STATE)));
+    }
+
+    /** Loads everything except the RAM. */
+    static void restore(HostedMachine vm, Location from, byte[] state) throws IOException {
+        List<MemoryTransfer> blocks = vm.blocks();
+        for (int i = 0; i < blocks.size(); i++) {
+            loadBlock(Path.of(from.directory(), BLOCK + i), blocks.get(i));
         }
+        vm.machineAs(LocalMachine.class).restoreState(new MachineState(state));
+        vm.setFormerBase(from.base());
     }
 
     /** Copies the RAM, because the old worker must not see the guest's future memory. */

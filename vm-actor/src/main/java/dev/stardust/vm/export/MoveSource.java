@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 
 /** Writes the memory and device state of a machine that moves to another worker. See {@link MoveOps}. */
 final class MoveSource {
@@ -38,8 +39,16 @@ final class MoveSource {
         requireRunning();
         release();
         directory = Files.createDirectories(target);
-        flushDisks();
+        flushDisks(vm, () -> stopped);
         rounds = opened.add(new MemoryRounds(vm, directory.resolve(MoveOps.MEMORY)));
+        blocks.addAll(sendBlocks(vm, directory, opened));
+        rounds.preCopy();
+    }
+
+    /** Writes the first round of each block beside the RAM to a file. */
+    static List<MemoryTransfer.Sender> sendBlocks(HostedMachine vm, Path directory, Resources opened)
+            throws IOException {
+        List<MemoryTransfer.Sender> blocks = new ArrayList<>();
         for (MemoryTransfer block : vm.blocks()) {
             OutputStream file = opened.add(Files.newOutputStream(directory.resolve(MoveOps.BLOCK + blocks.size())));
             byte[] piece = new byte[MemoryTransfer.MAX_PIECE_BYTES];
@@ -50,7 +59,7 @@ final class MoveSource {
             blocks.add(sender);
             sender.round();
         }
-        rounds.preCopy();
+        return blocks;
     }
 
     synchronized void save() throws IOException {
@@ -62,7 +71,7 @@ final class MoveSource {
         Files.write(
                 directory.resolve(MoveOps.STATE),
                 machine.pauseAndSave(() -> {}, () -> {}).bytes());
-        flushDisks();
+        flushDisks(vm, () -> stopped);
         rounds.selectFinalPages();
         rounds.copy();
         for (MemoryTransfer.Sender block : blocks) {
@@ -77,7 +86,7 @@ final class MoveSource {
     }
 
     /** The new worker continues a replicated volume's log, so the node must have taken all earlier writes. */
-    private void flushDisks() throws IOException {
+    static void flushDisks(HostedMachine vm, BooleanSupplier stopped) throws IOException {
         long endNs = System.nanoTime() + FLUSH_TIMEOUT_NS;
         while (true) {
             try {
@@ -86,7 +95,7 @@ final class MoveSource {
                 }
                 return;
             } catch (BackendWaitException e) {
-                if (stopped || System.nanoTime() - endNs > 0) {
+                if (stopped.getAsBoolean() || System.nanoTime() - endNs > 0) {
                     throw new IOException("the VM is " + e.waitsFor(), e);
                 }
                 LockSupport.parkNanos(FLUSH_RETRY_NS);

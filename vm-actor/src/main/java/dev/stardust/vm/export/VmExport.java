@@ -119,6 +119,9 @@ final class VmExport {
         GuestMemory memory = vm.machineAs(LocalMachine.class).memory();
         DirtyBitmap pages = DirtyBitmap.forBytes(memory.sizeBytes());
         memory.addTouched(pages);
+        if (vm.spec().wakes()) {
+            vm.addBaseData(pages);
+        }
         try (MemoryCopy copy =
                 new MemoryCopy(Files.createDirectories(folder(args)).resolve(BaseExport.MEMORY), memory)) {
             copy.copy(pages);

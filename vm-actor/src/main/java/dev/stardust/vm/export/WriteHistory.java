@@ -1,8 +1,5 @@
 package dev.stardust.vm.export;
 
-import dev.stardust.hypervisor.libc.Libc;
-import dev.stardust.hypervisor.libc.NativeException;
-import dev.stardust.hypervisor.libc.OpenFlags;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.GuestMemory;
@@ -84,18 +81,7 @@ final class WriteHistory {
             return pages;
         }
         memory.addTouched(pages);
-        if (vm.spec().base() != null) {
-            try {
-                int fd = Libc.open(vm.spec().base(), OpenFlags.READ_ONLY);
-                try {
-                    TouchedPages.ofFile(fd, memory.sizeBytes(), pages);
-                } finally {
-                    Libc.C.close(fd);
-                }
-            } catch (NativeException deleted) {
-                pages.setAll();
-            }
-        }
+        vm.addBaseData(pages);
         return pages;
     }
 

@@ -5,6 +5,7 @@ import dev.stardust.vm.agent.WorkloadStatus;
 import dev.stardust.vm.spec.HealthCheck;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongUnaryOperator;
 
 /**
  * Supervises the guest agent of one running VM: connecting, guest setup, the main command, pings and health checks. It
@@ -87,10 +88,15 @@ final class AgentSupervisor {
     private long pingUntilMs = NEVER;
     private long checkAtMs = NEVER;
     private long checkUntilMs = NEVER;
+    private long checkedMs;
     private int failures;
     private String health;
     private boolean exitReported;
     private boolean fresh;
+
+    /** Whether the guest was set up before it slept, so that only its clock is wrong. */
+    private boolean slept;
+
     private GuestStatus reported = GuestStatus.NONE;
 
     /**
@@ -157,7 +163,43 @@ final class AgentSupervisor {
         return phase == Phase.KEPT ? setUpGuest(nowMs) : steps();
     }
 
+    /** Notes that the connection was closed because the VM sleeps. Health checks continue after the next connection. */
+    List<Step> asleep(long nowMs) {
+        if (phase == Phase.ABSENT) {
+            return steps();
+        }
+        slept |= phase == Phase.UP;
+        checkAtMs = NEVER;
+        checkUntilMs = NEVER;
+        return lost(nowMs);
+    }
+
+    /** Continues after the guest was paused or asleep. That time counts towards no timeout. */
+    List<Step> resumed(long suspendedMs) {
+        LongUnaryOperator later = atMs -> atMs == NEVER ? NEVER : atMs + suspendedMs;
+        pingUntilMs = later.applyAsLong(pingUntilMs);
+        checkAtMs = later.applyAsLong(checkAtMs);
+        checkUntilMs = later.applyAsLong(checkUntilMs);
+        if (phase == Phase.RESTING) {
+            retryAtMs = NEVER;
+            delayMs = FIRST_DELAY_MS;
+            return begin();
+        }
+        return phase == Phase.UP || phase == Phase.PREPARING ? steps(Do.SET_TIME) : steps();
+    }
+
+    /** Returns the total duration of the health checks so far. */
+    long checkingMs(long nowMs) {
+        return checkedMs + (checkUntilMs == NEVER ? 0 : nowMs - (checkUntilMs - check.timeoutS() * MS_PER_S));
+    }
+
     private List<Step> setUpGuest(long nowMs) {
+        if (slept) {
+            slept = false;
+            phase = Phase.UP;
+            pingAtMs = nowMs + PING_INTERVAL_MS;
+            return addReadySteps(steps(Do.SET_TIME), nowMs);
+        }
         phase = prepares ? Phase.PREPARING : Phase.UP;
         pingAtMs = nowMs + PING_INTERVAL_MS;
         List<Step> steps = clone ? steps(Do.IDENTIFY, Do.SET_TIME) : steps(Do.SET_TIME);
@@ -297,6 +339,7 @@ final class AgentSupervisor {
     }
 
     private void count(boolean good, long nowMs) {
+        checkedMs = checkingMs(nowMs);
         checkUntilMs = NEVER;
         expectCheck(nowMs);
         failures = good ? 0 : failures + 1;

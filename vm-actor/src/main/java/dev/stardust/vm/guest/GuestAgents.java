@@ -15,9 +15,9 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -25,6 +25,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,9 +38,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class GuestAgents {
     private static final Logger LOG = LoggerFactory.getLogger(GuestAgents.class);
-
-    /** The terminal size until an attached client reports its own. */
-    private static final GuestCommand.TerminalSize TERMINAL = new GuestCommand.TerminalSize(80, 24);
 
     /** Receives guest events. Called on the event loop, so it must not block. */
     public interface Listener {
@@ -56,34 +54,6 @@ public final class GuestAgents {
         CompletionStage<Void> agentResponded(String vm);
     }
 
-    private static final class Guest {
-        private final String vm;
-        private ResolvedSpec spec;
-        private GuestAddresses network;
-        private final AgentSupervisor supervisor;
-        private GuestAgent agent;
-        private long connection;
-        private boolean workloadKnown;
-        private CommandException notStarted;
-        private Execution check;
-        private long wakeAtMs = Long.MAX_VALUE;
-
-        Guest(String vm, ResolvedSpec spec, GuestAddresses network) {
-            Workload workload = spec.workload();
-            this.vm = vm;
-            this.spec = spec;
-            this.network = network;
-            this.supervisor = new AgentSupervisor(
-                    !StartSource.of(spec).isColdBoot(),
-                    GuestConfiguration.needsPreparation(spec),
-                    workload != null && !workload.command().isEmpty(),
-                    workload == null ? null : workload.health());
-        }
-    }
-
-    /** A caller that waits for an agent. */
-    private record Waiter(boolean workload, CompletableFuture<GuestAgent> agent) {}
-
     private final Path vmsDir;
     private final BootListener boots;
     private final Executor loop;
@@ -94,7 +64,7 @@ public final class GuestAgents {
 
     // Confined to the event loop.
     private final Map<String, Guest> guests = new HashMap<>();
-    private final Map<String, List<Waiter>> waiters = new HashMap<>();
+    private final AgentWaiters waiters = new AgentWaiters();
     private Listener listener = new Listener() {
         @Override
         public void statusChanged(String vm, GuestStatus view) {
@@ -164,8 +134,8 @@ public final class GuestAgents {
             if (guest != null && guest.agent != null) {
                 guest.agent.close();
             }
-            fail(vm, true, new IOException(why));
-            fail(vm, false, new IOException(why));
+            waiters.fail(vm, true, new IOException(why));
+            waiters.fail(vm, false, new IOException(why));
         });
     }
 
@@ -178,18 +148,15 @@ public final class GuestAgents {
     public CompletionStage<GuestAgent> agent(String vm, boolean workload, long limitMs) {
         CompletableFuture<GuestAgent> agent = new CompletableFuture<>();
         loop.execute(() -> {
-            waiters.computeIfAbsent(vm, name -> new ArrayList<>()).add(new Waiter(workload, agent));
+            waiters.add(vm, workload, agent);
             Guest guest = guests.get(vm);
             if (guest != null && workload && guest.notStarted != null) {
-                fail(vm, true, guest.notStarted);
+                waiters.fail(vm, true, guest.notStarted);
             } else if (guest != null) {
                 completeWaiters(guest);
             }
             later(limitMs, () -> {
-                waiters.computeIfPresent(vm, (name, all) -> {
-                    all.removeIf(waiter -> waiter.agent() == agent);
-                    return all.isEmpty() ? null : all;
-                });
+                waiters.remove(vm, agent);
                 agent.completeExceptionally(new IOException("the guest agent of VM " + vm
                         + " does not respond. Run 'stardust logs " + vm + "' to see how far the guest has booted"));
             });
@@ -222,7 +189,51 @@ public final class GuestAgents {
         return connected(vm).thenCompose(GuestAgent::metrics);
     }
 
-    private CompletionStage<GuestAgent> connected(String vm) {
+    /** Stops supervising a guest that is about to be paused. Callers of {@link #agent} wait until {@link #resume}. */
+    public CompletionStage<Void> suspend(String vm) {
+        return withGuest(vm, guest -> {
+            if (guest.postponed == null) {
+                guest.postponed = new ArrayList<>();
+                guest.suspendedAtMs = now();
+            }
+        });
+    }
+
+    /** Closes the connection of a suspended guest whose machine is gone. */
+    public void asleep(String vm) {
+        withGuest(vm, guest -> {
+            guest.connection++;
+            Optional.ofNullable(guest.agent).ifPresent(GuestAgent::close);
+            guest.disconnected();
+            perform(guest, guest.supervisor.asleep(now()));
+        });
+    }
+
+    /** Continues after {@link #suspend}, and sets the guest's clock. */
+    public void resume(String vm) {
+        withGuest(vm, guest -> {
+            List<Runnable> events = guest.postponed;
+            if (events != null) {
+                guest.postponed = null;
+                perform(guest, guest.supervisor.resumed(now() - guest.suspendedAtMs));
+                events.forEach(Runnable::run);
+            }
+        });
+    }
+
+    /** Returns how many milliseconds the guest's health checks have taken so far. */
+    public CompletionStage<Long> checkingMs(String vm) {
+        return CompletableFuture.supplyAsync(
+                () -> guests.containsKey(vm) ? guests.get(vm).supervisor.checkingMs(now()) : 0L, loop);
+    }
+
+    private CompletionStage<Void> withGuest(String vm, Consumer<Guest> work) {
+        return CompletableFuture.runAsync(
+                () -> Optional.ofNullable(guests.get(vm)).ifPresent(work), loop);
+    }
+
+    /** Returns the agent without waiting, even of a suspended guest. Fails if no agent is connected. */
+    public CompletionStage<GuestAgent> connected(String vm) {
         CompletableFuture<GuestAgent> agent = new CompletableFuture<>();
         loop.execute(() -> {
             Guest guest = guests.get(vm);
@@ -276,7 +287,8 @@ public final class GuestAgents {
                         (status, failure) -> failure == null
                                 ? guest.supervisor.workloadStatus(status, now())
                                 : protocolError(guest, failure));
-            case START_WORKLOAD -> then(guest, startWorkload(guest), (done, failure) -> started(guest, failure));
+            case START_WORKLOAD ->
+                then(guest, guest.startWorkload(threads), (done, failure) -> started(guest, failure));
             case FOLLOW -> follow(guest);
             case PING ->
                 then(
@@ -292,11 +304,11 @@ public final class GuestAgents {
     private <T> void then(
             Guest guest, CompletionStage<T> stage, BiFunction<T, Throwable, List<AgentSupervisor.Step>> event) {
         long connection = guest.connection;
-        stage.whenComplete((value, failure) -> loop.execute(() -> {
+        stage.whenComplete((value, failure) -> loop.execute(() -> guest.whenRunning(() -> {
             if (guests.get(guest.vm) == guest && guest.connection == connection) {
                 perform(guest, event.apply(value, failure));
             }
-        }));
+        })));
     }
 
     private void connect(Guest guest) {
@@ -334,9 +346,7 @@ public final class GuestAgents {
 
     private List<AgentSupervisor.Step> lost(Guest guest) {
         LOG.info("lost the connection to the guest agent of VM {}", guest.vm);
-        guest.agent = null;
-        guest.check = null;
-        guest.workloadKnown = false;
+        guest.disconnected();
         return guest.supervisor.lost(now());
     }
 
@@ -360,22 +370,6 @@ public final class GuestAgents {
 
     private static int errno(Throwable failure) {
         return Causes.of(failure) instanceof AgentException e ? e.errno() : 0;
-    }
-
-    private CompletionStage<Void> startWorkload(Guest guest) {
-        Workload workload = guest.spec.workload();
-        GuestAgent agent = guest.agent;
-        return CompletableFuture.supplyAsync(() -> SecretFiles.read(workload), threads)
-                .thenCompose(secrets -> agent.startWorkload(
-                        new GuestCommand(
-                                workload.command(),
-                                workload.variables(),
-                                workload.folder(),
-                                workload.user(),
-                                workload.terminal() ? TERMINAL : null,
-                                workload.input()),
-                        secrets))
-                .thenAccept(pid -> LOG.info("the main command of VM {} is running with pid {}", guest.vm, pid));
     }
 
     private List<AgentSupervisor.Step> started(Guest guest, Throwable failure) {
@@ -450,7 +444,7 @@ public final class GuestAgents {
             completeWaiters(guest);
         } else {
             guest.notStarted = new CommandException(end.reason(), end.code());
-            fail(guest.vm, true, guest.notStarted);
+            waiters.fail(guest.vm, true, guest.notStarted);
         }
         listener.commandEnded(guest.vm, end.reason(), end.code());
     }
@@ -461,37 +455,17 @@ public final class GuestAgents {
             IOException none = new IOException("VM " + guest.vm
                     + " has no guest agent: it was not started from an image that includes one, and it has no"
                     + " vsock device");
-            fail(guest.vm, true, none);
-            fail(guest.vm, false, none);
+            waiters.fail(guest.vm, true, none);
+            waiters.fail(guest.vm, false, none);
         } else if (!guest.supervisor.hasCommand()) {
-            fail(guest.vm, true, new IOException("VM " + guest.vm + " has no main command"));
+            waiters.fail(guest.vm, true, new IOException("VM " + guest.vm + " has no main command"));
         }
-        if (guest.supervisor.isUp()) {
-            takeWaiters(guest.vm, false).forEach(waiter -> waiter.complete(guest.agent));
+        if (guest.supervisor.isUp() && guest.postponed == null) {
+            waiters.take(guest.vm, false).forEach(waiter -> waiter.complete(guest.agent));
             if (guest.workloadKnown) {
-                takeWaiters(guest.vm, true).forEach(waiter -> waiter.complete(guest.agent));
+                waiters.take(guest.vm, true).forEach(waiter -> waiter.complete(guest.agent));
             }
         }
-    }
-
-    private void fail(String vm, boolean workload, IOException why) {
-        takeWaiters(vm, workload).forEach(waiter -> waiter.completeExceptionally(why));
-    }
-
-    private List<CompletableFuture<GuestAgent>> takeWaiters(String vm, boolean workload) {
-        List<CompletableFuture<GuestAgent>> taken = new ArrayList<>();
-        List<Waiter> all = waiters.getOrDefault(vm, List.of());
-        for (Iterator<Waiter> each = all.iterator(); each.hasNext(); ) {
-            Waiter waiter = each.next();
-            if (waiter.workload() == workload) {
-                taken.add(waiter.agent());
-                each.remove();
-            }
-        }
-        if (all.isEmpty()) {
-            waiters.remove(vm);
-        }
-        return taken;
     }
 
     private void wakeLater(Guest guest) {
@@ -501,7 +475,7 @@ public final class GuestAgents {
         }
         guest.wakeAtMs = atMs;
         if (atMs != Long.MAX_VALUE) {
-            later(Math.max(0, atMs - now()), () -> wake(guest, atMs));
+            later(Math.max(0, atMs - now()), () -> guest.whenRunning(() -> wake(guest, atMs)));
         }
     }
 

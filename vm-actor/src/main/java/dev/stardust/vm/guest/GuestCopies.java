@@ -320,4 +320,10 @@ public final class GuestCopies {
         }
         return CompletableFuture.completedFuture(null);
     }
+
+    /** Returns whether a file is being transferred between this host and the guest, or waits for its client. */
+    public synchronized boolean hasOpen(String vm) {
+        return copies.values().stream()
+                .anyMatch(copy -> copy.vm.equals(vm) && clockMs.getAsLong() - copy.usedMs <= IDLE_MS);
+    }
 }

@@ -152,4 +152,8 @@ public final class GuestSessions {
         }
         all.forEach(GuestSession::close);
     }
+
+    public synchronized boolean hasOpen(String vm) {
+        return sessions.values().stream().anyMatch(entry -> entry.vm.equals(vm));
+    }
 }

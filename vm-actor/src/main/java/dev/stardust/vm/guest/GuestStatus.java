@@ -12,7 +12,7 @@ public record GuestStatus(boolean ready, String health) {
     /** The health of a guest whose check has failed too often in a row. */
     public static final String UNHEALTHY = "unhealthy";
 
-    static final String STARTING = "starting";
+    public static final String STARTING = "starting";
     static final String HEALTHY = "healthy";
     static final GuestStatus NONE = new GuestStatus(false, "");
 }

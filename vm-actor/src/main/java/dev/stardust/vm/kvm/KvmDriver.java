@@ -14,7 +14,12 @@ public enum KvmDriver implements Driver {
 
     @Override
     public Set<Capability> capabilities() {
-        return EnumSet.of(Capability.NETWORK_LIMITS, Capability.VSOCK, Capability.REUSE_MEMORY);
+        return EnumSet.of(
+                Capability.PAUSE,
+                Capability.SLEEP,
+                Capability.NETWORK_LIMITS,
+                Capability.VSOCK,
+                Capability.REUSE_MEMORY);
     }
 
     @Override

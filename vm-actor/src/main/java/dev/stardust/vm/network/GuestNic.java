@@ -46,4 +46,8 @@ public record GuestNic(
     int ip() {
         return Subnet.parseAddress(address.substring(0, address.indexOf('/')));
     }
+
+    GuestNic withPorts(List<PortForward> other) {
+        return new GuestNic(vm, index, tap, socket, bridge, mac, mtu, address, gateway, other);
+    }
 }

@@ -1,6 +1,7 @@
 package dev.stardust.vm.network;
 
 import dev.stardust.chunk.file.ProcessUser;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -28,7 +29,8 @@ public final class HostNetwork implements AutoCloseable {
     private final NetworkSettings settings;
     private final CommandRunner runner;
     private final NatNetwork nat;
-    private final HostPorts ports = new HostPorts();
+    private final HostPorts ports;
+    private final PortRelays relays;
     private final FirewallStatus firewall;
     private final String tapPrefix;
     private volatile NetworkState state;
@@ -45,7 +47,9 @@ public final class HostNetwork implements AutoCloseable {
     public HostNetwork(NetworkSettings settings, CommandRunner runner) {
         this.settings = settings;
         this.runner = runner;
-        nat = new NatNetwork(settings, runner);
+        relays = new PortRelays(settings.stateFile().resolveSibling("relays.json"));
+        ports = new HostPorts(relays::gate);
+        nat = new NatNetwork(settings, runner, ports);
         firewall = new FirewallStatus(runner);
         tapPrefix = InterfaceNames.tapPrefix(settings.nodeId());
         state = NetworkState.read(settings.stateFile());
@@ -99,9 +103,10 @@ public final class HostNetwork implements AutoCloseable {
      * Adopts the networks of VMs that survived a node restart, and removes the others. Runs no program if the node
      * never had a network.
      *
-     * @param running the names of the running VMs
+     * @param running the names of the running and sleeping VMs
      */
     public synchronized void recover(Set<String> running) {
+        relays.recover(running);
         if (state.nics().isEmpty() && state.subnet() == null) {
             return;
         }
@@ -166,13 +171,7 @@ public final class HostNetwork implements AutoCloseable {
             if (kept) {
                 firewall.check(nic.bridge(), nic.behindNat());
             }
-            requireTaps(TUN);
-            // Workers have no capabilities, and some kernels let them open only a tap that their user owns.
-            runner.run(
-                    List.of("ip", "-batch", "-"),
-                    "tuntap add dev " + nic.tap() + " mode tap vnet_hdr user " + ProcessUser.id() + "\nlink set dev "
-                            + nic.tap() + " address " + nic.tapMac() + " mtu " + nic.mtu() + " master " + nic.bridge()
-                            + " up\n");
+            createTap(nic);
             ports.open(nic, true);
             return nic;
         } catch (NetworkException e) {
@@ -186,11 +185,65 @@ public final class HostNetwork implements AutoCloseable {
         }
     }
 
+    private void createTap(GuestNic nic) {
+        requireTaps(TUN);
+        // Workers have no capabilities, and some kernels let them open only a tap that their user owns.
+        runner.run(
+                List.of("ip", "-batch", "-"),
+                "tuntap add dev " + nic.tap() + " mode tap vnet_hdr user " + ProcessUser.id() + "\nlink set dev "
+                        + nic.tap() + " address " + nic.tapMac() + " mtu " + nic.mtu() + " master " + nic.bridge()
+                        + " up\n");
+    }
+
+    /** Creates the taps that sleeping VMs have lost in a reboot of the host. */
+    public synchronized void restoreTaps(Set<String> vms) {
+        List<GuestNic> wanted = state.nics().stream()
+                .filter(nic -> nic.tap() != null && vms.contains(nic.vm()))
+                .toList();
+        List<String> present = wanted.isEmpty() ? List.of() : tapsOnHost().toList();
+        for (GuestNic nic : wanted) {
+            try {
+                if (!present.contains(nic.tap())) {
+                    createTap(nic);
+                }
+            } catch (NetworkException e) {
+                LOG.warn("cannot restore the network of VM {}: {}", nic.vm(), e.getMessage());
+            }
+        }
+    }
+
+    public PortRelays relays() {
+        return relays;
+    }
+
+    /** Whether passt provides NAT, instead of a bridge. */
+    public boolean usesPasst() {
+        return settings.passtFolder() != null;
+    }
+
+    /** Sends new connections from other hosts through the VM's {@link PortGate}, or straight to the guest again. */
+    public void divert(String vm, boolean on) throws IOException {
+        for (GuestNic nic : state.behindNat()) {
+            if (nic.vm().equals(vm) && ports.divert(nic, on)) {
+                synchronized (this) {
+                    nat.installRules(Subnet.parse(state.subnet()), state.behindNat());
+                }
+            }
+        }
+    }
+
+    /** Stops the VM's passt processes, which frees their ports. Its machine cannot connect to new ones. */
+    public void stopPasst(String vm) {
+        state.nics().stream()
+                .filter(nic -> nic.vm().equals(vm) && nic.socket() != null)
+                .forEach(PasstNetwork::stop);
+    }
+
     /** Replaces the passt process of that socket, which exits with the machine that it served. */
     public synchronized void restartPasst(String socket) {
         state.nics().stream()
                 .filter(nic -> socket.equals(nic.socket()))
-                .forEach(nic -> PasstNetwork.start(nic, runner));
+                .forEach(nic -> PasstNetwork.start(nic.withPorts(relays.inner(nic.vm(), nic.ports())), runner));
     }
 
     static void requireTaps(Path device) {
@@ -203,7 +256,7 @@ public final class HostNetwork implements AutoCloseable {
 
     private void startPasst(GuestNic nic) {
         try {
-            PasstNetwork.start(nic, runner);
+            PasstNetwork.start(nic.withPorts(relays.inner(nic.vm(), nic.ports())), runner);
         } catch (NetworkException e) {
             remove(isNic(nic.vm(), nic.index()));
             throw e;
@@ -213,6 +266,7 @@ public final class HostNetwork implements AutoCloseable {
     /** Removes all interfaces of a VM. Removing the last NAT interface also removes the bridge and its rules. */
     public synchronized void detach(String vm) {
         detachExcept(vm, List.of());
+        relays.forget(vm);
     }
 
     /** Like {@link #detach}, but keeps the interfaces at these positions. */
@@ -352,6 +406,7 @@ public final class HostNetwork implements AutoCloseable {
         kept = false;
         stopGuard();
         ports.close();
+        relays.close();
     }
 
     private void stopGuard() {

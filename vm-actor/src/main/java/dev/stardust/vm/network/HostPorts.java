@@ -8,8 +8,11 @@ import java.net.NetworkInterface;
 import java.net.SocketException;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -25,6 +28,16 @@ final class HostPorts implements AutoCloseable {
     private static final long REST_MS = 10;
 
     private final Map<GuestNic, List<Closeable>> relays = new HashMap<>();
+
+    /** The relays at the gateway's address, which receive the traffic from other hosts while a VM sleeps. */
+    private final Map<GuestNic, Map<PortForward, Integer>> detours = new HashMap<>();
+
+    private final Set<GuestNic> diverted = new HashSet<>();
+    private final Function<String, PortGate> gates;
+
+    HostPorts(Function<String, PortGate> gates) {
+        this.gates = gates;
+    }
 
     /**
      * Opens the ports of one interface.
@@ -44,8 +57,7 @@ final class HostPorts implements AutoCloseable {
             try {
                 if (port.everywhere() || port.onlyLoopback()) {
                     InetSocketAddress at = new InetSocketAddress(address, port.hostPort());
-                    InetSocketAddress guest = new InetSocketAddress(Subnet.text(nic.ip()), port.guestPort());
-                    opened.add(port.isUdp() ? new UdpRelay(at, guest) : new TcpRelay(at, guest));
+                    opened.add(relay(nic, port, at));
                 } else if (NetworkInterface.getByInetAddress(InetAddress.getByName(address)) == null) {
                     // nftables forwards these ports and would accept any address, so validate it here.
                     throw new SocketException("this host has no such address");
@@ -63,7 +75,38 @@ final class HostPorts implements AutoCloseable {
         }
     }
 
+    private Relay relay(GuestNic nic, PortForward port, InetSocketAddress at) throws IOException {
+        InetSocketAddress guest = new InetSocketAddress(Subnet.text(nic.ip()), port.guestPort());
+        return Relay.open(port, at, () -> guest, gates.apply(nic.vm()));
+    }
+
+    /** Starts or stops diverting the ports that the kernel forwards. Returns whether any {@link #destination} changes. */
+    synchronized boolean divert(GuestNic nic, boolean on) throws IOException {
+        if (!on) {
+            return diverted.remove(nic); // The relays stay open for the connections that use them.
+        }
+        open(nic, false);
+        Map<PortForward, Integer> known = detours.computeIfAbsent(nic, first -> new HashMap<>());
+        for (PortForward port : nic.ports()) {
+            if (!port.onlyLoopback() && !known.containsKey(port)) {
+                Relay relay = relay(nic, port, new InetSocketAddress(nic.gateway(), 0));
+                relays.get(nic).add(relay);
+                known.put(port, relay.localPort());
+            }
+        }
+        return !known.isEmpty() && diverted.add(nic);
+    }
+
+    /** Returns the address and port to which the kernel forwards a published port. */
+    synchronized String destination(GuestNic nic, PortForward port) {
+        return diverted.contains(nic)
+                ? nic.gateway() + ":" + detours.get(nic).get(port)
+                : Subnet.text(nic.ip()) + ":" + port.guestPort();
+    }
+
     synchronized void close(GuestNic nic) {
+        diverted.remove(nic);
+        detours.remove(nic);
         for (Closeable relay : relays.getOrDefault(nic, List.of())) {
             try {
                 relay.close();

@@ -15,8 +15,10 @@ final class NatNetwork {
     private final CommandRunner runner;
     private final Dnsmasq dnsmasq;
     private final String alias;
+    private final HostPorts relays;
 
-    NatNetwork(NetworkSettings settings, CommandRunner runner) {
+    NatNetwork(NetworkSettings settings, CommandRunner runner, HostPorts relays) {
+        this.relays = relays;
         this.settings = settings;
         this.runner = runner;
         dnsmasq = new Dnsmasq(settings.runFolder(), settings.bridge(), runner);
@@ -80,7 +82,7 @@ final class NatNetwork {
 
     /** Existing connections survive, because connection tracking is independent of the rules. */
     void installRules(Subnet subnet, List<GuestNic> nics) {
-        runner.run(List.of("nft", "-f", "-"), NatRules.install(settings.bridge(), subnet, nics));
+        runner.run(List.of("nft", "-f", "-"), NatRules.install(settings.bridge(), subnet, nics, relays));
     }
 
     boolean hasRules() {

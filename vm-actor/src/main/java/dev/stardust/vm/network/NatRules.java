@@ -13,8 +13,8 @@ final class NatRules {
         return "stardust_" + bridge;
     }
 
-    static String install(String bridge, Subnet subnet, List<GuestNic> nics) {
-        String ports = ports(nics);
+    static String install(String bridge, Subnet subnet, List<GuestNic> nics, HostPorts relays) {
+        String ports = ports(nics, relays);
         return remove(bridge)
                 + """
                 table ip %s {
@@ -56,7 +56,7 @@ final class NatRules {
                                 bridge);
     }
 
-    private static String ports(List<GuestNic> nics) {
+    private static String ports(List<GuestNic> nics, HostPorts relays) {
         StringBuilder text = new StringBuilder();
         for (GuestNic nic : nics) {
             for (PortForward port : nic.ports()) {
@@ -70,9 +70,7 @@ final class NatRules {
                         .append(" dport ")
                         .append(port.hostPort())
                         .append(" dnat to ")
-                        .append(Subnet.text(nic.ip()))
-                        .append(':')
-                        .append(port.guestPort())
+                        .append(relays.destination(nic, port))
                         .append('\n');
             }
         }

@@ -1,34 +1,42 @@
 package dev.stardust.vm.network;
 
-import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.net.StandardProtocolFamily;
+import java.nio.channels.ServerSocketChannel;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 
 /** A user-space TCP proxy from a host port to a guest port, with two threads per connection. */
-final class TcpRelay implements Closeable {
-    private static final int MAX_CONNECTIONS = 256;
+final class TcpRelay implements Relay {
+    private static final int MAX_CONNECTIONS = 1024;
     private static final int CONNECT_MS = 10_000;
+    private static final int LOOPBACK_CONNECT_MS = 20;
 
-    private final ServerSocket server = new ServerSocket();
-    private final InetSocketAddress target;
+    private final ServerSocket server =
+            ServerSocketChannel.open(StandardProtocolFamily.INET).socket();
+    private final Thread acceptor = HostPorts.thread(this::accept);
+    private final Supplier<InetSocketAddress> target;
+    private final PortGate gate;
     private final Set<Socket> callers = ConcurrentHashMap.newKeySet();
 
     /** Starts listening before it returns. */
-    TcpRelay(InetSocketAddress at, InetSocketAddress target) throws IOException {
+    TcpRelay(InetSocketAddress at, Supplier<InetSocketAddress> target, PortGate gate) throws IOException {
+        this.gate = gate;
         this.target = target;
         try {
-            server.bind(at);
+            server.bind(at, MAX_CONNECTIONS);
         } catch (IOException e) {
             server.close();
             throw e;
         }
-        HostPorts.thread(this::accept).start();
+        acceptor.start();
     }
 
     private void accept() {
@@ -42,16 +50,61 @@ final class TcpRelay implements Closeable {
                     reset(caller);
                 }
             } catch (IOException e) {
-                HostPorts.backOff(); // The relay is closed, or the process has too many open files.
+                if (!server.isClosed()) {
+                    HostPorts.backOff(); // The process has too many open files.
+                }
             }
         }
-        callers.forEach(this::reset);
     }
 
     private void connect(Socket caller) {
+        if (!gate.enter()) {
+            reset(caller);
+            return;
+        }
+        try {
+            relay(caller, dial(target.get()));
+        } catch (IOException e) {
+            reset(caller);
+        } finally {
+            gate.leave();
+        }
+    }
+
+    /** QEMU opens its ports shortly after its guest has resumed. Its backlog is 1, and a dropped SYN costs a second. */
+    private Socket dial(InetSocketAddress to) throws IOException {
+        if (!to.getAddress().isLoopbackAddress()) {
+            return dial(to, CONNECT_MS);
+        }
+        long endNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(CONNECT_MS);
+        while (true) {
+            try {
+                synchronized (this) {
+                    return dial(to, LOOPBACK_CONNECT_MS);
+                }
+            } catch (IOException e) {
+                if (System.nanoTime() - endNs > 0) {
+                    throw e;
+                }
+                HostPorts.backOff();
+            }
+        }
+    }
+
+    private static Socket dial(InetSocketAddress to, int timeoutMs) throws IOException {
         Socket guest = new Socket();
         try {
-            guest.connect(target, CONNECT_MS);
+            guest.connect(to, timeoutMs);
+            return guest;
+        } catch (IOException e) {
+            guest.close();
+            throw e;
+        }
+    }
+
+    /** Returns when the guest has sent all its data. */
+    private void relay(Socket caller, Socket guest) {
+        try {
             for (Socket side : new Socket[] {caller, guest}) {
                 side.setTcpNoDelay(true);
                 side.setKeepAlive(true);
@@ -62,8 +115,8 @@ final class TcpRelay implements Closeable {
             return;
         }
         AtomicInteger ways = new AtomicInteger(2);
-        HostPorts.thread(() -> pass(guest, caller, ways)).start();
-        pass(caller, guest, ways);
+        HostPorts.thread(() -> pass(caller, guest, ways)).start();
+        pass(guest, caller, ways);
     }
 
     /** Copies one direction. End of stream is forwarded as a half-close, and an error resets both sides. */
@@ -93,7 +146,23 @@ final class TcpRelay implements Closeable {
     }
 
     @Override
-    public void close() throws IOException {
+    public int localPort() {
+        return server.getLocalPort();
+    }
+
+    @Override
+    public void stopListening() throws IOException {
         server.close();
+        try {
+            acceptor.join(); // The port is free only when accept(2) has returned.
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        stopListening();
+        callers.forEach(this::reset);
     }
 }

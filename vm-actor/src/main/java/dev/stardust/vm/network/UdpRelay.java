@@ -1,30 +1,40 @@
 package dev.stardust.vm.network;
 
-import java.io.Closeable;
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
+import java.net.StandardProtocolFamily;
+import java.nio.channels.DatagramChannel;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 
 /** A user-space UDP proxy from a host port to a guest port, which returns replies to each sender. */
-final class UdpRelay implements Closeable {
+final class UdpRelay implements Relay {
     private static final int MAX_CALLERS = 256;
     private static final int MAX_BYTES = 65_507;
     private static final int SILENCE_MS = 60_000;
 
     private final DatagramSocket server;
-    private final InetSocketAddress target;
+    private final Supplier<InetSocketAddress> target;
+    private final PortGate gate;
 
     /** One outgoing socket per sender, so that replies can be matched to it. */
     private final Map<SocketAddress, DatagramSocket> callers = new ConcurrentHashMap<>();
 
     /** Starts listening before it returns. */
-    UdpRelay(InetSocketAddress at, InetSocketAddress target) throws IOException {
+    UdpRelay(InetSocketAddress at, Supplier<InetSocketAddress> target, PortGate gate) throws IOException {
+        this.gate = gate;
         this.target = target;
-        server = new DatagramSocket(at);
+        server = DatagramChannel.open(StandardProtocolFamily.INET).socket();
+        try {
+            server.bind(at);
+        } catch (IOException e) {
+            server.close();
+            throw e;
+        }
         HostPorts.thread(this::receive).start();
     }
 
@@ -34,8 +44,11 @@ final class UdpRelay implements Closeable {
             try {
                 packet.setLength(MAX_BYTES);
                 server.receive(packet);
-                caller(packet.getSocketAddress())
-                        .send(new DatagramPacket(packet.getData(), packet.getLength(), target));
+                if (gate.enter()) {
+                    gate.leave();
+                    caller(packet.getSocketAddress(), target.get())
+                            .send(new DatagramPacket(packet.getData(), packet.getLength()));
+                }
             } catch (IOException e) {
                 // The relay is closed or the guest is not listening. Dropping datagrams is acceptable.
                 HostPorts.backOff();
@@ -44,9 +57,9 @@ final class UdpRelay implements Closeable {
         callers.values().forEach(DatagramSocket::close);
     }
 
-    private DatagramSocket caller(SocketAddress address) throws IOException {
+    private DatagramSocket caller(SocketAddress address, InetSocketAddress to) throws IOException {
         DatagramSocket known = callers.get(address);
-        if (known != null && !known.isClosed()) {
+        if (known != null && !known.isClosed() && to.equals(known.getRemoteSocketAddress())) {
             return known;
         }
         if (callers.size() >= MAX_CALLERS) {
@@ -55,7 +68,7 @@ final class UdpRelay implements Closeable {
                     .ifPresent(DatagramSocket::close); // Its thread removes it from the map.
         }
         DatagramSocket made = new DatagramSocket();
-        made.connect(target);
+        made.connect(to);
         made.setSoTimeout(SILENCE_MS);
         callers.put(address, made);
         HostPorts.thread(() -> answer(made, address)).start();
@@ -77,7 +90,17 @@ final class UdpRelay implements Closeable {
     }
 
     @Override
+    public int localPort() {
+        return server.getLocalPort();
+    }
+
+    @Override
     public void close() {
         server.close();
+    }
+
+    @Override
+    public void stopListening() {
+        close();
     }
 }

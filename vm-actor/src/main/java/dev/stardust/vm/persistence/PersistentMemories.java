@@ -85,7 +85,7 @@ public final class PersistentMemories implements AutoCloseable {
             Optional.ofNullable(replacements.get(vm.name())).ifPresent(start::replace);
             replacements.remove(vm.name());
             DurableFolder.create(host.directory(vm));
-            boolean migrates = source instanceof StartSource.IncomingMigration;
+            boolean migrates = source.continuesGuest();
             Optional<String> withheld = migrates ? Optional.empty() : start.verify(verifier);
             return machine -> async(() -> {
                 if (migrates) {
@@ -159,6 +159,11 @@ public final class PersistentMemories implements AutoCloseable {
                                     ? Optional.empty()
                                     : Optional.of(problem + ". The next start uses the previous save"));
                 });
+    }
+
+    /** Notes that the VM sleeps. Its regions are among its saved files, so its machine must make no last save. */
+    public void suspend(String vm) {
+        recorder(vm).ifPresent(SaveRecorder::stop);
     }
 
     /** Makes the next start use the content in the spec, after a restore or a reset. */

@@ -81,4 +81,10 @@ final class BasePages {
         copied.setRange(firstPage, count);
         own.write(firstPage, count, view.address());
     }
+
+    /** See {@link QemuMachine#privatePages}. */
+    ForeignPages privatePages(DirtyBitmap into) {
+        own.addTouched(into, reachableBytes);
+        return own;
+    }
 }

@@ -1,6 +1,7 @@
 package dev.stardust.vm.qemu;
 
 import dev.stardust.hypervisor.machine.MachineException;
+import dev.stardust.vm.network.PortForward;
 import java.util.ArrayList;
 import java.util.List;
 import org.slf4j.Logger;
@@ -73,6 +74,17 @@ final class PortForwards {
                     "VM {} exited before its ports became free", spec.machine().name());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
+        }
+    }
+
+    /** See {@link QemuMachine#publishPorts}. Ports that are in the wanted state already are skipped. */
+    void setDirect(boolean open) {
+        for (String rule : rules()) {
+            if (open) {
+                add(rule);
+            } else if (!rule.contains(":" + PortForward.RELAY_ADDRESS + ":")) {
+                monitor.executeHmp("hostfwd_remove " + rule.substring(0, rule.lastIndexOf('-')), TIMEOUT_MS);
+            }
         }
     }
 

@@ -15,6 +15,8 @@ public enum QemuDriver implements Driver {
     @Override
     public Set<Capability> capabilities() {
         return EnumSet.of(
+                Capability.PAUSE,
+                Capability.SLEEP,
                 Capability.USER_NETWORK,
                 Capability.AGENT_PORT,
                 Capability.CHILD_PROCESS,

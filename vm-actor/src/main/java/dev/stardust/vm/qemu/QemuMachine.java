@@ -14,12 +14,14 @@ import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.hypervisor.memory.ForeignPages;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.hypervisor.virtio.blk.SpaceWatch;
 import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -346,13 +348,40 @@ public final class QemuMachine implements ExtensibleMachine, ChildProcess {
     }
 
     private void doPause() {
+        if (stop()) {
+            onPaused();
+        }
+    }
+
+    /** Returns false if the guest was paused already. */
+    private boolean stop() {
         if (!life.mustPause()) {
-            return;
+            return false;
         }
         awaitKernel();
         parts.retryingDisks().disableRetries();
         command("stop");
-        onPaused();
+        return true;
+    }
+
+    /** Pauses the guest without copying a clone's private pages into {@link #memory}, which would double their cost. */
+    public void suspend() {
+        life.operate("pause", () -> {
+            if (stop()) {
+                parts.serial().drain();
+                life.paused();
+            }
+        });
+    }
+
+    /** Adds the pages that only QEMU has after {@link #suspend}, and returns their reader. Empty if the RAM is shared. */
+    public Optional<ForeignPages> privatePages(DirtyBitmap into) {
+        return parts.privatePages(into);
+    }
+
+    /** Opens or closes the published ports that the node does not relay. Open connections stay. */
+    public void publishPorts(boolean open) {
+        life.operate("change the ports of", () -> new PortForwards(parts.spec(), parts.monitor()).setDirect(open));
     }
 
     /**

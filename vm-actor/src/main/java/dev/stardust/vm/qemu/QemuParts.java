@@ -12,6 +12,7 @@ import dev.stardust.hypervisor.machine.MachineSpec;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.machine.Resources;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
+import dev.stardust.hypervisor.memory.ForeignPages;
 import dev.stardust.hypervisor.memory.ForeignWrites;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.memory.MemoryBlock;
@@ -372,5 +373,10 @@ final class QemuParts {
         }
         disksToo.add(resources);
         disksToo.close();
+    }
+
+    /** See {@link QemuMachine#privatePages}. */
+    Optional<ForeignPages> privatePages(DirtyBitmap into) {
+        return Optional.ofNullable(basePages).map(pages -> pages.privatePages(into));
     }
 }

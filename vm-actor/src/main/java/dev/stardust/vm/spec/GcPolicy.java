@@ -24,7 +24,7 @@ public record GcPolicy(int idleS, List<String> before, int timeoutS) {
     public static final GcPolicy OFF = new GcPolicy(0, List.of(), 30);
 
     private static final int MIN_IDLE_S = 10;
-    private static final int MAX_IDLE_S = 24 * 3600;
+    static final int MAX_IDLE_S = 24 * 3600;
     private static final Pattern OPERATION = Pattern.compile(String.join("|", OPERATIONS));
     private static final Pattern TIME = Pattern.compile("[1-9][0-9]{0,4}[smh]");
 
@@ -49,7 +49,7 @@ public record GcPolicy(int idleS, List<String> before, int timeoutS) {
         return policy;
     }
 
-    private static OptionalInt seconds(FieldReader in, String field, int min, int max, String rule) {
+    static OptionalInt seconds(FieldReader in, String field, int min, int max, String rule) {
         String text = in.text(field, null, TIME, rule);
         if (text == null) {
             return OptionalInt.empty();

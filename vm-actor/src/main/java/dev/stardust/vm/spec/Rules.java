@@ -1,8 +1,10 @@
 package dev.stardust.vm.spec;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 
@@ -18,6 +20,7 @@ import java.util.regex.Pattern;
  * @param with a VM whose host this VM should share, or null
  * @param apart whether VMs of the same group must be on different hosts
  * @param gc when the guest's garbage is collected, or null
+ * @param idleTimeoutS after how many idle seconds the VM sleeps, or null
  */
 public record Rules(
         Restart restart,
@@ -29,7 +32,8 @@ public record Rules(
         Map<String, String> prefer,
         String with,
         boolean apart,
-        GcPolicy gc) {
+        GcPolicy gc,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Integer idleTimeoutS) {
     /** The defaults: no restarts and no constraints. */
     public static final Rules NONE =
             new Rules(Restart.NEVER, 0, Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false);
@@ -68,6 +72,21 @@ public record Rules(
         prefer = new TreeMap<>(prefer);
     }
 
+    /** Creates rules without an idle timeout. */
+    public Rules(
+            Restart restart,
+            int tries,
+            Origin from,
+            boolean stays,
+            int priority,
+            Map<String, String> require,
+            Map<String, String> prefer,
+            String with,
+            boolean apart,
+            GcPolicy gc) {
+        this(restart, tries, from, stays, priority, require, prefer, with, apart, gc, null);
+    }
+
     /** Creates rules without a garbage collection policy. */
     public Rules(
             Restart restart,
@@ -104,6 +123,8 @@ public record Rules(
         }
         boolean stays = !vm.flag("rebalance", true);
         int priority = vm.wholeNumber("priority", 0, 0, HIGHEST_PRIORITY);
+        OptionalInt idleTimeoutS =
+                GcPolicy.seconds(vm, "idleTimeout", 1, GcPolicy.MAX_IDLE_S, "a duration from 1s to 24h");
         Node node = vm.map("placement");
         FieldReader place = new FieldReader(
                 vm.errors(), vm.path("placement"), node == null ? new Node.MapNode(null, List.of()) : node);
@@ -117,7 +138,8 @@ public record Rules(
                 place.texts("prefer", MOST_LABELS, LABEL, LABEL, LABEL_RULE),
                 place.text("with", null, VmFields.NAME, "a VM name"),
                 place.flag("apart", false),
-                GcPolicy.read(vm));
+                GcPolicy.read(vm),
+                idleTimeoutS.isPresent() ? idleTimeoutS.getAsInt() : null);
         place.finish();
         return rules;
     }

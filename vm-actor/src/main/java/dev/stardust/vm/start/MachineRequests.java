@@ -166,6 +166,9 @@ public final class MachineRequests {
 
     /** Returns the file that the machine maps as its initial RAM, or null if its RAM starts empty. */
     private String memoryFile(StartSource source, Loading loading, Path folder, boolean alone) throws IOException {
+        if (source instanceof StartSource.Wake wake) {
+            return wake.memory();
+        }
         if (source instanceof StartSource.Restore restore) {
             return loading == Loading.LAZY
                     ? memories.lazyMemory(restore.saved(), folder, alone)

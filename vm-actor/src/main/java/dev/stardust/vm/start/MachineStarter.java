@@ -6,7 +6,6 @@ import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SavedState;
 import dev.stardust.vm.catalog.StartSource;
-import dev.stardust.vm.catalog.StartSource.IncomingMigration;
 import dev.stardust.vm.catalog.StartSource.Restore;
 import dev.stardust.vm.persistence.save.RejectedSaveException;
 import dev.stardust.vm.start.MachineRequests.Loading;
@@ -80,7 +79,7 @@ public final class MachineStarter implements AutoCloseable {
         if (source instanceof Restore restore) {
             return restore(vm, restore);
         }
-        if (source instanceof IncomingMigration) {
+        if (source.continuesGuest()) {
             return createWaiting(vm, source, Loading.COMPLETE);
         }
         return boot(vm, source);

@@ -61,7 +61,7 @@ public final class SavedMemories {
     }
 
     /** Returns the path of the complete memory file, and fetches it first if necessary. */
-    synchronized String memory(SavedState saved) throws IOException {
+    public synchronized String memory(SavedState saved) throws IOException {
         Path file = file(saved);
         if (Files.exists(file)) {
             Files.setLastModifiedTime(file, FileTime.from(Instant.now()));

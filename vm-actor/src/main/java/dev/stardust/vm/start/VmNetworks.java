@@ -53,7 +53,11 @@ public final class VmNetworks {
             if (isUserNetwork(nic, driver)) {
                 nics.set(
                         i,
-                        Nic.madeUp(i, GuestAddresses.userMac(spec, i), nic.mtu(), nic.ports())
+                        Nic.madeUp(
+                                        i,
+                                        GuestAddresses.userMac(spec, i),
+                                        nic.mtu(),
+                                        network.relays().inner(spec.name(), nic.ports()))
                                 .onSubnet(GuestAddresses.userSubnet(spec, i)));
             } else {
                 GuestNic made = find(spec.name(), i);
@@ -99,6 +103,7 @@ public final class VmNetworks {
     /** Removes the host's side of the interfaces that the spec does not attach. */
     public void retain(ResolvedSpec spec) {
         network.detachExcept(spec.name(), spec.attachedNetworks());
+        network.relays().retain(spec.name(), spec.hostPorts());
     }
 
     /** Returns why the VM's network does not work, or an empty string. */

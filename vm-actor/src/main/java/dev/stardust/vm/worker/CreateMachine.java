@@ -50,6 +50,9 @@ public record CreateMachine(
     /** The name of the console socket, in the same directory as the serial log. */
     public static final String CONSOLE = "console.sock";
 
+    /** The name of the base of a VM that has slept, in the same directory. */
+    public static final String WOKEN_MEMORY = "woken.mem";
+
     private static final Pattern NAME = Pattern.compile("[a-z0-9-]{1,40}");
     private static final int MAX_TAG_LENGTH = 4096;
 
@@ -213,6 +216,11 @@ public record CreateMachine(
     /** Whether the base or the DAX window is loaded lazily, which requires a dedicated worker. */
     public boolean arrives() {
         return ArrivingFile.is(base) || (window != null && window.loadsLazily());
+    }
+
+    /** Whether the base is the VM's own memory from before it slept, which no other host has. */
+    public boolean wakes() {
+        return base != null && path(base).endsWith(WOKEN_MEMORY);
     }
 
     /** Returns the VM's directory, which holds its sockets. */

@@ -1,12 +1,17 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.libc.NativeException;
+import dev.stardust.hypervisor.libc.OpenFlags;
 import dev.stardust.hypervisor.machine.ExtensibleMachine;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.machine.Machine;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.machine.Resources;
+import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.MemoryBlock;
+import dev.stardust.hypervisor.memory.TouchedPages;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -192,5 +197,22 @@ public final class HostedMachine {
                     .whenComplete((done, failure) -> closeDetachedDisks());
         }
         return destroyed;
+    }
+
+    /** Adds the pages that may hold data in the file that the RAM maps, if there is one. */
+    public void addBaseData(DirtyBitmap pages) {
+        if (spec().base() == null) {
+            return;
+        }
+        try {
+            int fd = Libc.open(spec().base(), OpenFlags.READ_ONLY);
+            try {
+                TouchedPages.ofFile(fd, pages.pages() << DirtyBitmap.PAGE_SHIFT, pages);
+            } finally {
+                Libc.C.close(fd);
+            }
+        } catch (NativeException deleted) {
+            pages.setAll();
+        }
     }
 }

@@ -139,6 +139,7 @@ final class KvmMachineFactory implements MachineFactory, DeviceMaker<DevicePart>
      */
     private static boolean expectsNewIdentity(CreateMachine spec) {
         return spec.base() != null
+                && !spec.wakes()
                 && spec.tag().isEmpty()
                 && spec.devices().others().containsKey("vsock");
     }

@@ -1,0 +1,80 @@
+package dev.stardust.vm.guest;
+
+import dev.stardust.vm.agent.Execution;
+import dev.stardust.vm.agent.GuestAgent;
+import dev.stardust.vm.agent.GuestCommand;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.spec.Workload;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** What {@link GuestAgents} knows about one guest. Confined to its event loop. */
+final class Guest {
+    private static final Logger LOG = LoggerFactory.getLogger(GuestAgents.class);
+
+    /** The terminal size until an attached client reports its own. */
+    private static final GuestCommand.TerminalSize TERMINAL = new GuestCommand.TerminalSize(80, 24);
+
+    final String vm;
+    ResolvedSpec spec;
+    GuestAddresses network;
+    final AgentSupervisor supervisor;
+    GuestAgent agent;
+    long connection;
+    boolean workloadKnown;
+    CommandException notStarted;
+    Execution check;
+    long wakeAtMs = Long.MAX_VALUE;
+
+    /** The events that wait while the guest is paused or asleep; null while it runs. */
+    List<Runnable> postponed;
+
+    long suspendedAtMs;
+
+    Guest(String vm, ResolvedSpec spec, GuestAddresses network) {
+        Workload workload = spec.workload();
+        this.vm = vm;
+        this.spec = spec;
+        this.network = network;
+        this.supervisor = new AgentSupervisor(
+                !StartSource.of(spec).isColdBoot(),
+                GuestConfiguration.needsPreparation(spec),
+                workload != null && !workload.command().isEmpty(),
+                workload == null ? null : workload.health());
+    }
+
+    void whenRunning(Runnable event) {
+        if (postponed == null) {
+            event.run();
+        } else {
+            postponed.add(event);
+        }
+    }
+
+    void disconnected() {
+        agent = null;
+        check = null;
+        workloadKnown = false;
+    }
+
+    CompletionStage<Void> startWorkload(Executor threads) {
+        Workload workload = spec.workload();
+        GuestAgent current = agent;
+        return CompletableFuture.supplyAsync(() -> SecretFiles.read(workload), threads)
+                .thenCompose(secrets -> current.startWorkload(
+                        new GuestCommand(
+                                workload.command(),
+                                workload.variables(),
+                                workload.folder(),
+                                workload.user(),
+                                workload.terminal() ? TERMINAL : null,
+                                workload.input()),
+                        secrets))
+                .thenAccept(pid -> LOG.info("the main command of VM {} is running with pid {}", vm, pid));
+    }
+}
