@@ -166,6 +166,7 @@ missing_packages() { # purpose
       command -v mformat >/dev/null || wanted+=(mtools)
       command -v nbdcopy >/dev/null || wanted+=(libnbd-bin)
       [ -x /usr/sbin/mkfs.xfs ] || wanted+=(xfsprogs)
+      command -v fsck.erofs >/dev/null || wanted+=(erofs-utils)
       command -v mkfs.btrfs >/dev/null || [ -x /usr/sbin/mkfs.btrfs ] || wanted+=(btrfs-progs)
       command -v sfdisk >/dev/null || [ -x /usr/sbin/sfdisk ] || wanted+=(fdisk)
       command -v docker-registry >/dev/null || wanted+=(docker-registry)

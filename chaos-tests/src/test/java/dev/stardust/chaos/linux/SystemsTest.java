@@ -1,6 +1,7 @@
 package dev.stardust.chaos.linux;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
@@ -70,6 +71,31 @@ class SystemsTest {
     void aContainerRunsItsCommand(String name, String says) throws Exception {
         importImage(name, "--boot");
         assertEquals(new Cli.Answer(0, says + "\n", ""), pair.run("--rm", "of-" + name));
+        assertTrue(pair.cli().run("image", "inspect", "of-" + name).ok().out().contains("(layers)"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "busybox-init, test -e /tmp/up",
+        "sysvinit, runlevel | grep 2",
+        "systemd, systemctl is-active multi-user.target"
+    })
+    void committedSystemBootsOnLayers(String name, String isUp, @TempDir Path folder) throws Exception {
+        importImage(name, "--boot");
+        pair.cli()
+                .run(
+                        "deploy",
+                        Files.writeString(folder.resolve("vm.yaml"), SYSTEM.formatted(name, ""))
+                                .toString())
+                .ok();
+        awaitAgent();
+        pair.cli().runLong("commit", "system", "of-layered-" + name).ok();
+        pair.remove("system");
+
+        systemBootsWithItsOwnInitAndKeepsItsData("layered-" + name, isUp, folder);
+
+        pair.shell("system", "grep ' / overlay ' /proc/mounts");
+        pair.cli().runLong("commit", "system", "of-twice-" + name).ok();
     }
 
     @ParameterizedTest

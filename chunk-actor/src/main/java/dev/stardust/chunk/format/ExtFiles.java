@@ -46,7 +46,7 @@ public final class ExtFiles {
     private static final Pattern TIME = Pattern.compile(" *mtime: 0x([0-9a-f]{8})(?::([0-9a-f]{8}))? .*");
     private static final Pattern CHANGED = Pattern.compile(" *ctime: 0x([0-9a-f:]{8,17}) .*");
     private static final Pattern DEVICE =
-            Pattern.compile("(?:\\(New-style\\) )?Device major/minor number: ([0-9]+):([0-9]+) .*");
+            Pattern.compile("(?:\\(New-style\\) )?Device major/minor number: ([0-9]{1,9}):([0-9]{1,9}) .*");
     private static final Pattern TARGET = Pattern.compile("Fast link dest: \"(.*)\"");
     private static final String XATTRS = "Extended attributes:";
     private static final Pattern XATTR = Pattern.compile(" +([A-Za-z0-9_.:@-]+) \\([0-9]+\\).*");
@@ -265,7 +265,8 @@ public final class ExtFiles {
         for (long inode : copied) {
             FileNode node = nodes.get(inode);
             Path copy = copy(inode);
-            if (!Files.exists(copy) || Files.size(copy) != sizes.get(inode)) {
+            boolean overlong = node.kind() == Kind.SYMLINK && sizes.get(inode) > MergedTree.MAX_PATH;
+            if (overlong || !Files.exists(copy) || Files.size(copy) != sizes.get(inode)) {
                 throw new BadArchiveException("the file system is damaged: inode " + inode + " cannot be read");
             }
             if (node.kind() == Kind.REGULAR) {

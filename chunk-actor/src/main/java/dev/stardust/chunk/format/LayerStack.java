@@ -28,6 +28,9 @@ final class LayerStack {
     /** One block group. The guest grows the file system to the size of its disk. */
     private static final long WRITABLE_BYTES = 128L << 20;
 
+    /** Leaves space in the manifest for holes and for the writes of guests. */
+    private static final int MAX_EXTENTS = ManifestStore.MAX_EXTENTS / 3;
+
     private final ChunkTier chunks;
     private final CountingSink sink = new CountingSink();
     private final List<LayerTable.Layer> layers = new ArrayList<>();
@@ -44,7 +47,11 @@ final class LayerStack {
         return layers.stream().map(LayerTable.Layer::diffId).toList();
     }
 
-    void add(StoredLayer layer) {
+    void add(StoredLayer layer) throws BadArchiveException {
+        if (extents.count() + layer.extents().count() > MAX_EXTENTS) {
+            throw new BadArchiveException(
+                    "the layers have more than " + MAX_EXTENTS + " chunks in total: import the image with --flat");
+        }
         layers.add(new LayerTable.Layer(end, layer.extents().sizeBytes(), layer.diffId(), layer.context()));
         extents.addAll(end, layer.extents());
         end += layer.extents().sizeBytes();

@@ -132,7 +132,17 @@ final class MockRegistry implements AutoCloseable {
 
     /** Adds a tagged image and returns the descriptor of its manifest. */
     Map<String, Object> image(String tag, String architecture, byte[]... layers) throws IOException {
-        byte[] config = JSON.writeValueAsBytes(Map.of("os", "linux", "architecture", architecture));
+        byte[] config = JSON.writeValueAsBytes(Map.of(
+                "os",
+                "linux",
+                "architecture",
+                architecture,
+                "rootfs",
+                Map.of(
+                        "diff_ids",
+                        Arrays.stream(layers)
+                                .map(layer -> Blob.of(layer).digest())
+                                .toList())));
         byte[] manifest = JSON.writeValueAsBytes(Map.of(
                 "schemaVersion",
                 2,

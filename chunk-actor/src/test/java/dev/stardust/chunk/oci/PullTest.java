@@ -6,8 +6,12 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.chunk.format.KnownLayers;
+import dev.stardust.chunk.format.LayeredImport;
+import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import java.io.IOException;
@@ -74,6 +78,32 @@ class PullTest {
 
     private void assertHas(Path layout, byte[] blob) throws IOException {
         assertArrayEquals(blob, Files.readAllBytes(layout.resolve("blobs/sha256/" + Sha256.of(blob))));
+    }
+
+    @Test
+    void convertedLayersAreNotDownloadedAgain() throws IOException {
+        byte[] base = new byte[1024]; // Empty tars.
+        byte[] added = new byte[2048];
+        try (ChunkStore store = ChunkStore.open(dir.resolve("chunks"))) {
+            KnownLayers known = new KnownLayers(store);
+            registry.image("1", "amd64", base);
+            ImportResult first = LayeredImport.store(pull(null), "first", known, store, dir, Progress.NONE)
+                    .orElseThrow()
+                    .disk();
+            known.add(first.root(), first.manifest().id(0));
+            registry.image("1", "amd64", base, added);
+            Path layout = dir.resolve("second");
+
+            RemoteImage.find(registry.reference(), List.of(registry.source()), Map.of(), layout)
+                    .fetch(new LayerCache(dir.resolve("empty")), known, Progress.NONE);
+
+            assertEquals(1, registry.count("/blobs/" + Blob.of(base).digest()));
+            assertEquals(
+                    1,
+                    LayeredImport.store(layout, "second", known, store, dir, Progress.NONE)
+                            .orElseThrow()
+                            .reusedLayers());
+        }
     }
 
     @Test
