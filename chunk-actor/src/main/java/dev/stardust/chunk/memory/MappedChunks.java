@@ -2,6 +2,7 @@ package dev.stardust.chunk.memory;
 
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.store.AtomicFile;
@@ -10,8 +11,6 @@ import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.NativeException;
 import dev.stardust.hypervisor.libc.OpenFlags;
-import dev.stardust.hypervisor.sandbox.Syscall;
-import dev.stardust.hypervisor.virtio.blk.DiskExtent;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -41,7 +40,7 @@ public final class MappedChunks {
 
     private final Path directory;
     private final ChunkStore store;
-    private final NativeBuffer content = new NativeBuffer(DiskExtent.MAX_CHUNK_BYTES);
+    private final NativeBuffer content = new NativeBuffer(FastCdc.MAX_CHUNK_BYTES);
     private int files;
     private long requests;
 
@@ -60,7 +59,7 @@ public final class MappedChunks {
         } catch (NativeException missing) {
             return -1;
         }
-        if (Libc.C.syscall(Syscall.FLOCK.number(), fd, LOCK_SHARED_NOW, 0, 0, 0, 0) == 0 && Files.exists(file)) {
+        if (Libc.C.flock(fd, LOCK_SHARED_NOW) == 0 && Files.exists(file)) {
             return fd;
         }
         Libc.C.close(fd);
@@ -86,7 +85,7 @@ public final class MappedChunks {
         ChunkCodec.decode(chunk.get(), content.address());
         AtomicFile.write(path, file -> {
             file.write(0, content.address(), chunk.get().rawLength());
-            file.truncate(DiskExtent.MAX_CHUNK_BYTES);
+            file.truncate(FastCdc.MAX_CHUNK_BYTES);
         });
         files++;
     }

@@ -1,7 +1,6 @@
 package dev.stardust.chunk.volume;
 
-import dev.stardust.hypervisor.virtio.blk.DiskExtent;
-import dev.stardust.hypervisor.virtio.blk.DiskExtent.Kind;
+import dev.stardust.chunk.chunk.ChunkId;
 
 /**
  * Reports which parts of a worker's disk are still chunks of its image. Written data counts as private even after it
@@ -10,8 +9,19 @@ import dev.stardust.hypervisor.virtio.blk.DiskExtent.Kind;
  * <p>Internal: not part of the supported API.
  */
 public final class DiskOrigin {
-    /** Bounds the work for one extent. */
+    /** Bounds the work for one part. */
     private static final int MAX_RUN_BYTES = 16 << 20;
+
+    /**
+     * A chunk of the image, or a range between chunks.
+     *
+     * @param chunk {@link ChunkId#ZERO} unless it is a chunk without writes
+     */
+    public record Part(long offset, int length, boolean written, ChunkId chunk) {
+        public long end() {
+            return offset + length;
+        }
+    }
 
     private final Volume volume;
 
@@ -26,8 +36,8 @@ public final class DiskOrigin {
         return (ExtentMap) ((ExtentVolume) image).extents();
     }
 
-    /** Returns the extent that contains a byte of the disk. */
-    public DiskExtent describe(long offset) {
+    /** Returns the part that contains a byte of the disk. */
+    public Part describe(long offset) {
         // The lock keeps the map and the layers consistent during a rebase.
         synchronized (volume) {
             ExtentMap map = map();
@@ -37,16 +47,15 @@ public final class DiskOrigin {
                 return describeGap(offset, Math.min(MAX_RUN_BYTES, start - offset));
             }
             return writtenRun(start, map.length(i)) == -map.length(i)
-                    ? new DiskExtent(
-                            Kind.SHARED, start, map.length(i), map.id(i).hex())
-                    : DiskExtent.withoutHash(Kind.PRIVATE, start, map.length(i));
+                    ? new Part(start, map.length(i), false, map.id(i))
+                    : new Part(start, map.length(i), true, ChunkId.ZERO);
         }
     }
 
-    private DiskExtent describeGap(long offset, long length) {
+    private Part describeGap(long offset, long length) {
         long run = writtenRun(offset, length);
         if (run < 0) {
-            return DiskExtent.withoutHash(Kind.HOLE, offset, (int) -run);
+            return new Part(offset, (int) -run, false, ChunkId.ZERO);
         }
         // Joins the runs of all layers, whose boundaries would show how far deduplication has come.
         long written = 0;
@@ -54,7 +63,7 @@ public final class DiskOrigin {
             written += run;
             run = written < length ? writtenRun(offset + written, length - written) : 0;
         }
-        return DiskExtent.withoutHash(Kind.PRIVATE, offset, (int) written);
+        return new Part(offset, (int) written, true, ChunkId.ZERO);
     }
 
     /** Returns how many bytes from {@code offset} one layer has, or the negated number that no layer has. */

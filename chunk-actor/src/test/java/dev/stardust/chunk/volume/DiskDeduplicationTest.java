@@ -9,7 +9,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.NativeFile;
-import dev.stardust.hypervisor.virtio.blk.DiskExtent;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -127,9 +126,9 @@ class DiskDeduplicationTest {
         assertTrue(committed > passes / 4, committed + " passes were committed");
     }
 
-    private List<DiskExtent> asTheGuestSeesIt() {
+    private List<DiskOrigin.Part> asTheGuestSeesIt() {
         DiskOrigin origin = new DiskOrigin(work.disk);
-        List<DiskExtent> extents = new ArrayList<>();
+        List<DiskOrigin.Part> extents = new ArrayList<>();
         for (long at = 0; at < BYTES; at = extents.get(extents.size() - 1).end()) {
             extents.add(origin.describe(at));
         }
@@ -140,15 +139,15 @@ class DiskDeduplicationTest {
     void guestCannotSeeWhetherTheStoreHasWhatItWrote() throws IOException {
         write(MIB, Arrays.copyOfRange(work.image, 4 * MIB, 5 * MIB));
         write(2 * MIB, Disks.random(9, MIB));
-        List<DiskExtent> before = asTheGuestSeesIt();
+        List<DiskOrigin.Part> before = asTheGuestSeesIt();
 
         assertTrue(work.deduplicate());
         assertEquals(before, asTheGuestSeesIt());
 
         work.disk.rebase(work.snapshot());
-        for (DiskExtent extent : asTheGuestSeesIt()) {
+        for (DiskOrigin.Part extent : asTheGuestSeesIt()) {
             boolean written = extent.end() > MIB && extent.offset() < 3 * MIB;
-            assertEquals(written ? DiskExtent.Kind.PRIVATE : DiskExtent.Kind.SHARED, extent.kind(), extent::toString);
+            assertEquals(written, extent.written(), extent::toString);
         }
     }
 

@@ -19,6 +19,8 @@ public interface LibC {
     @SaveError
     int close(int fd);
 
+    int flock(int fd, int operation);
+
     @SaveError
     long read(int fd, long buffer, long length);
 

@@ -56,7 +56,13 @@ final class VolumeContent implements DiskContent {
 
     @Override
     public DiskExtent describe(long offset) {
-        return origin.describe(offset);
+        DiskOrigin.Part part = origin.describe(offset);
+        DiskExtent.Kind unwritten = part.chunk().isZero() ? DiskExtent.Kind.HOLE : DiskExtent.Kind.SHARED;
+        return new DiskExtent(
+                part.written() ? DiskExtent.Kind.PRIVATE : unwritten,
+                part.offset(),
+                part.length(),
+                part.chunk().hex());
     }
 
     @Override

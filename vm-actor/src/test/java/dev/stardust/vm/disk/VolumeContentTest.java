@@ -87,10 +87,11 @@ class VolumeContentTest {
         ((MachineDisk) disk.volume()).freeze();
         disk.writeZeroes(2 * MIB + 4096, 4096);
 
-        assertEquals(DiskExtent.withoutHash(Kind.PRIVATE, 0, length), content.describe(length - 1));
+        assertEquals(new DiskExtent(Kind.PRIVATE, 0, length, ChunkId.ZERO.hex()), content.describe(length - 1));
         assertEquals(Kind.SHARED, content.describe(length).kind());
-        assertEquals(DiskExtent.withoutHash(Kind.HOLE, 2 * MIB - 512, 512), content.describe(2 * MIB - 512));
-        assertEquals(DiskExtent.withoutHash(Kind.PRIVATE, 2 * MIB, 8192), content.describe(2 * MIB));
+        assertEquals(
+                new DiskExtent(Kind.HOLE, 2 * MIB - 512, 512, ChunkId.ZERO.hex()), content.describe(2 * MIB - 512));
+        assertEquals(new DiskExtent(Kind.PRIVATE, 2 * MIB, 8192, ChunkId.ZERO.hex()), content.describe(2 * MIB));
     }
 
     @Test

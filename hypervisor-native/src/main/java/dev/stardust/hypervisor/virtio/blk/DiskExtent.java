@@ -31,10 +31,6 @@ public record DiskExtent(Kind kind, long offset, int length, String hash) {
         }
     }
 
-    public static DiskExtent withoutHash(Kind kind, long offset, int length) {
-        return new DiskExtent(kind, offset, length, "00".repeat(HASH_BYTES));
-    }
-
     public long end() {
         return offset + length;
     }
