@@ -153,6 +153,7 @@ missing_packages() { # purpose
       command -v nft >/dev/null || [ -x /usr/sbin/nft ] || wanted+=(nftables)
       command -v dnsmasq >/dev/null || [ -x /usr/sbin/dnsmasq ] || wanted+=(dnsmasq-base)
       command -v passt >/dev/null || wanted+=(passt)
+      command -v systemd-nspawn >/dev/null || wanted+=(systemd-container)
       command -v sysctl >/dev/null || [ -x /usr/sbin/sysctl ] || wanted+=(procps)
       ;;
   esac

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Builds what is loaded into QEMU and into workers. libraries.sh FOLDER, that of the package dev.stardust.vm
+# Builds the libraries of QEMU and workers, and the container shim. libraries.sh FOLDER, that of the package dev.stardust.vm
 set -eu
 cd "$(dirname "$0")"
 library() { # output, sources
@@ -10,3 +10,8 @@ library() { # output, sources
 }
 library "$1/qemu/preload.so" qemu/preload.c qemu/tcg.c memory/arrive.c memory/window.c
 library "$1/worker/libarrive.so" memory/arrive.c memory/window.c
+shim=$1/container/stardust-shim
+if [ ! -e "$shim" ] || [ -n "$(find container -type f -newer "$shim")" ]; then
+  mkdir -p "$(dirname "$shim")"
+  ${CC:-gcc} -Os -s -static -pthread -Wall -Wextra -Werror -fstack-protector-strong -o "$shim" container/*.c
+fi

@@ -13,13 +13,7 @@ static char line[LINE_BYTES];
 static char *words[MAX_WORDS];
 static int count;
 
-void cmdline_read(int proc) {
-    int in = proc < 0 ? open("/proc/cmdline", O_RDONLY | O_CLOEXEC) : openat(proc, "cmdline", O_RDONLY | O_CLOEXEC);
-    ssize_t length = in < 0 ? 0 : read(in, line, sizeof line - 1);
-    if (in >= 0) {
-        close(in);
-    }
-    line[length > 0 ? length : 0] = 0;
+static void split(void) {
     count = 0;
     /* Splits like the kernel: at white space outside quotation marks, which are removed. */
     char *to = line;
@@ -41,6 +35,21 @@ void cmdline_read(int proc) {
         at += *at != 0 ? 1 : 0;
         *to++ = 0;
     }
+}
+
+void cmdline_read(int proc) {
+    int in = proc < 0 ? open("/proc/cmdline", O_RDONLY | O_CLOEXEC) : openat(proc, "cmdline", O_RDONLY | O_CLOEXEC);
+    ssize_t length = in < 0 ? 0 : read(in, line, sizeof line - 1);
+    if (in >= 0) {
+        close(in);
+    }
+    line[length > 0 ? length : 0] = 0;
+    split();
+}
+
+void cmdline_set(const char *text) {
+    strncpy(line, text, sizeof line - 1);
+    split();
 }
 
 const char *cmdline_word(const char *name) {

@@ -4,6 +4,8 @@
 
 /* Reads the command line through a descriptor of /proc, or from the mounted /proc if `proc` is -1. */
 void cmdline_read(int proc);
+/* Takes the options from a text in the same syntax. */
+void cmdline_set(const char *text);
 /* Returns the value of the last `name=`, "" for the bare name, or NULL if the option is missing. */
 const char *cmdline_word(const char *name);
 

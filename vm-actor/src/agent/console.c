@@ -27,6 +27,11 @@ void console_open(const char *path) {
     console = open(path, O_WRONLY | O_NOCTTY | O_NONBLOCK | O_CLOEXEC);
 }
 
+void console_use(int fd) {
+    fcntl(fd, F_SETFL, O_NONBLOCK);
+    console = fd;
+}
+
 static void end_line(int which) {
     memcpy(waiting + waiting_length, lines[which].bytes, lines[which].length);
     waiting_length += lines[which].length;

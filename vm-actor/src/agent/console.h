@@ -8,6 +8,8 @@
 
 /* Sends all further output to `path`. */
 void console_open(const char *path);
+/* Sends all further output to an open descriptor. */
+void console_use(int fd);
 /* Queues output and returns how many bytes were accepted, which is fewer than `length` if the console is slow. */
 size_t console_take(bool errors, const uint8_t *bytes, size_t length);
 /* Flushes incomplete lines. */

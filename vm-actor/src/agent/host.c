@@ -146,6 +146,8 @@ static int listening(int domain, const void *address, socklen_t length) {
     return fd;
 }
 
+void host_at_listener(int fd) { listener = fd; }
+
 bool host_at_socket(const char *path) {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     if (strlen(path) >= sizeof address.sun_path) {

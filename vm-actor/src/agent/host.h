@@ -6,6 +6,8 @@
 
 /* Listens on a Unix socket, for tests. Returns false and sets errno on failure. */
 bool host_at_socket(const char *path);
+/* Uses a non-blocking socket that is listening already. */
+void host_at_listener(int fd);
 /* Listens on the virtio-serial port or on vsock, as soon as either exists. */
 void host_at_devices(void);
 /* Runs one iteration of the event loop: serves the connection and waits for events. */

@@ -6,6 +6,7 @@
 #include "children.h"
 #include "cmdline.h"
 #include "console.h"
+#include "container.h"
 #include "gc/gc.h"
 #include "hold.h"
 #include "host.h"
@@ -108,6 +109,15 @@ static int serve_machine(void) {
     serve();
 }
 
+static int serve_container(const char *options) {
+    if (!watch_signals() || !container_begin(options)) {
+        return 1;
+    }
+    network_begin();
+    host_at_listener(CONTAINER_LISTENER);
+    serve();
+}
+
 /* Runs the agent for tests, with the guest's files redirected to a directory. */
 static int serve_socket(const char *socket, const char *folder) {
     char path[4096];
@@ -131,6 +141,9 @@ static int serve_socket(const char *socket, const char *folder) {
 int main(int count, char **arguments) {
     if (count >= 1 && strcmp(basename(arguments[0]), PERSISTENT_COMMAND) == 0) {
         return persistent_command(count - 1, arguments + 1);
+    }
+    if (getpid() == 1 && count == 3 && strcmp(arguments[1], "--container") == 0) {
+        return serve_container(arguments[2]);
     }
     if (getpid() == 1) {
         return boot(arguments, environ) ? serve_machine() : 1;

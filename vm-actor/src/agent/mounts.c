@@ -1,6 +1,7 @@
 #define _GNU_SOURCE
 #include "mounts.h"
 
+#include "container.h"
 #include "copyup.h"
 #include "folders.h"
 #include "layers.h"
@@ -117,7 +118,15 @@ void mounts_of_system(void) {
     link_at("/proc/self/fd/2", "/dev/stderr");
 }
 
+void mounts_of_container(void) {
+    owns_system = true;
+    mounts_run();
+}
+
 void mounts_end(void) {
+    if (in_container()) {
+        return; /* The host unmounts, and sync() would flush all of its file systems. */
+    }
     static char *folders[MAX_MOUNTS];
     int count = 0;
     sync();

@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "process.h"
 
+#include "container.h"
 #include "persistent/persistent.h"
 #include "poll.h"
 #include "sharing/sharing.h"
@@ -132,7 +133,8 @@ bool plan_read(const struct frame *frame, struct plan *plan) {
 static void allow_to_be_killed(void) {
     int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
     if (fd >= 0) {
-        if (write(fd, "0", 1) < 0) {
+        /* In a container the agent cannot lower its own score. */
+        if (dprintf(fd, "%d", in_container() ? 500 : 0) < 0) {
             errno = 0; /* The inherited score stays. */
         }
         close(fd);

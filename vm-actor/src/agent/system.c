@@ -1,6 +1,7 @@
 /* Guest-wide operations: metrics, clock, file system freeze and shutdown. */
 #define _GNU_SOURCE
 #include "agent.h"
+#include "container.h"
 #include "deferred.h"
 #include "filesystems.h"
 #include "hold.h"
@@ -158,9 +159,11 @@ static uint64_t external_connections(const char *table) {
 static void metrics(uint32_t stream) {
     struct fields fields;
     fields_begin(&fields);
-    memory(&fields);
-    load(&fields);
-    processors(&fields);
+    if (!in_container()) {
+        memory(&fields);
+        load(&fields);
+        processors(&fields);
+    }
     root(&fields);
     network(&fields);
     connections(&fields);
@@ -201,7 +204,12 @@ static void mount_persistent(uint32_t stream) {
 }
 
 void call(const struct frame *frame) {
-    switch (number_field(frame, T_OPERATION, 0)) {
+    uint64_t operation = number_field(frame, T_OPERATION, 0);
+    if (in_container() && (operation == OP_SET_TIME || operation == OP_FREEZE || operation == OP_THAW)) {
+        done(frame->stream); /* The clock is the host's, and the host freezes the file systems for every snapshot. */
+        return;
+    }
+    switch (operation) {
     case OP_METRICS:
         metrics(frame->stream);
         break;

@@ -2,6 +2,7 @@
 #include "volumes.h"
 
 #include "blocks.h"
+#include "container.h"
 #include "folders.h"
 #include "grow.h"
 #include "hotplug/hotplug.h"
@@ -138,6 +139,21 @@ static const char *mount_disk(const char *serial, const char *path, bool read_on
     return NULL;
 }
 
+static const char *mount_any(const char *name, const char *path, bool is_folder, bool read_only) {
+    struct stat covered;
+    if (!in_container()) {
+        const char *wrong = hotplug_load(is_folder ? folder_type : disk_type);
+        return wrong != NULL ? wrong : (is_folder ? mount_folder : mount_disk)(name, path, read_only);
+    }
+    if (!folders_make(path) || stat(path, &covered) < 0 || !container_mount(name, path)) {
+        return "cannot create the mount point";
+    }
+    if (!is_folder && !read_only) {
+        give_owner(path, &covered);
+    }
+    return NULL;
+}
+
 static struct volume *find(const char *serial) {
     for (int i = 0; i < count; i++) {
         if (strcmp(mounted[i].serial, serial) == 0) {
@@ -172,8 +188,7 @@ void volume_mount(const struct frame *frame) {
     } else if (known != NULL || count == MAX_VOLUMES) {
         fail(frame->stream, EBUSY, "the disk is already mounted, or too many volumes are mounted");
     } else {
-        const char *wrong = hotplug_load(tag != NULL ? folder_type : disk_type);
-        wrong = wrong != NULL ? wrong : (tag != NULL ? mount_folder : mount_disk)(serial, path, read_only);
+        const char *wrong = mount_any(serial, path, tag != NULL, read_only);
         if (wrong != NULL) {
             fail(frame->stream, errno, "%s", wrong);
         } else {

@@ -204,6 +204,11 @@ public final class DiskFile implements DiskData {
                 .orElse(null);
     }
 
+    /** Returns whether this process created the file system, from a directory or an archive. */
+    public boolean isCreatedFromFiles() {
+        return createdFromFiles;
+    }
+
     /** Returns the raw image. A converted copy exists only until this is closed. */
     public Path path() {
         return path;

@@ -22,7 +22,7 @@ final class GuestCommandArguments {
             "--secure-boot",
             "--max-cpus",
             "--max-memory",
-            "--sockets",
+            "--sockets", "--runtime",
             "--idle-timeout",
             "--dedup");
 

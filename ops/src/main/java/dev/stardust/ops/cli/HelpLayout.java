@@ -45,7 +45,7 @@ final class HelpLayout {
                     "--interactive --tty --env --env-file --workdir --user --entrypoint --init --stop-signal --stop-timeout"),
             new Group(
                     "Hardware options",
-                    "--memory --max-memory --persistent-memory --cpus --max-cpus --sockets --cpu --hypervisor --balloon --console --rng --vsock"),
+                    "--memory --max-memory --persistent-memory --cpus --max-cpus --sockets --cpu --runtime --hypervisor --balloon --console --rng --vsock"),
             new Group("Storage options", "--volume --disk --disk-size --cd --tmpfs --read-only --secret --dedup"),
             new Group("Network options", "--net --publish --hostname --add-host --dns"),
             new Group(

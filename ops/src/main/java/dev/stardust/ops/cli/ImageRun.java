@@ -24,6 +24,7 @@ final class ImageRun {
     private final SessionClient session;
     private volatile int stopped = -1;
     private String job;
+    private boolean planned;
 
     /**
      * @param vm the API request for the VM
@@ -112,6 +113,11 @@ final class ImageRun {
                     }
                     session.signal(number);
                 });
+                // The plan has the host's warnings about a container.
+                while (vm.containsKey("runtime") && !planned && stopped < 0) {
+                    sleep();
+                    requireJob();
+                }
                 return;
             } catch (CliException e) {
                 if (e.exitCode() != CliException.NOT_FOUND) {
@@ -122,9 +128,21 @@ final class ImageRun {
         }
     }
 
+    /** Prints a warning unless it is null. */
+    static void warn(String warning, PrintWriter err) {
+        if (warning != null) {
+            err.println("stardust: " + warning);
+            err.flush();
+        }
+    }
+
     /** Throws if the job that starts the VM has failed. */
     private void requireJob() {
         JsonNode state = client.get("/jobs/" + ApiClient.escape(job));
+        if (!planned && state.path("result").has("changes")) {
+            planned = true;
+            warn(state.at("/result/changes/0/warning").textValue(), err);
+        }
         if (state.path("state").asText().equals("failed")) {
             throw new CliException(
                     CliException.exitCodeOf(state.path("code").asText()),

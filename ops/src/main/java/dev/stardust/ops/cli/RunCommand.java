@@ -175,6 +175,13 @@ final class RunCommand implements Callable<Integer> {
             description = "Choose the hypervisor: kvm (Stardust's own VMM) or qemu (default: chosen by the host).")
     private String hypervisor;
 
+    @Option(
+            names = "--runtime",
+            paramLabel = "KIND",
+            description =
+                    "Run the image as a vm, or as a container on the host's kernel (default: vm). Must come before IMAGE.")
+    private String runtime;
+
     @Mixin
     private ImageOptions ofImage;
 
@@ -421,6 +428,7 @@ final class RunCommand implements Callable<Integer> {
         put(vm, "sockets", sockets);
         put(vm, "cpu", cpu);
         put(vm, "hypervisor", hypervisor);
+        put(vm, "runtime", runtime);
         put(vm, "host", host);
         put(vm, "restart", restart);
         put(vm, "idleTimeout", idleTimeout);
@@ -470,7 +478,7 @@ final class RunCommand implements Callable<Integer> {
                 return new ImageRun(client, vm, terminal, ofImage.command().interactive(), ofImage.removed(), err)
                         .run();
             }
-            start(client, vm);
+            start(client, vm).changes().forEach(change -> ImageRun.warn(change.warning(), err));
             spec.commandLine().getOut().println(name);
             spec.commandLine().getOut().flush();
             if (saveBase != null) {

@@ -40,6 +40,7 @@ final class RunErrors {
             Map.entry("name", "--name"),
             Map.entry("networks", "--net or --publish"),
             Map.entry("persistentMemory", "--persistent-memory"),
+            Map.entry("runtime", "--runtime"),
             Map.entry("secrets", "--secret"),
             Map.entry("secureBoot", "--secure-boot"),
             Map.entry("sockets", "--sockets"),

@@ -26,6 +26,7 @@ import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.container.host.ContainerSupport;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.HostMemory;
 import dev.stardust.vm.worker.WorkerLauncher;
@@ -216,7 +217,9 @@ public final class Member implements AutoCloseable {
                 HostEntry.LEVEL,
                 hypervisors.lackedCpus(),
                 tlsStage().label(),
-                HostSystem.IS_LINUX ? null : HostSystem.HERE.name().toLowerCase(Locale.ROOT));
+                HostSystem.IS_LINUX ? null : HostSystem.HERE.name().toLowerCase(Locale.ROOT),
+                ContainerSupport.problem().orElse(null),
+                ContainerSupport.warning().orElse(null));
     }
 
     private void releaseLease() throws InterruptedException {

@@ -200,6 +200,7 @@ public final class Deployments {
      *     running Linux VM change
      * @param drift the fields that differ from the file because of {@code update} or {@code device}; missing if there
      *     are none
+     * @param warning which limits the host cannot enforce on a container, or null
      */
     public record Change(
             String vm,
@@ -212,7 +213,21 @@ public final class Deployments {
             boolean olderImage,
             List<String> differences,
             Map<String, String> needsRestart,
-            List<String> drift) {
+            List<String> drift,
+            String warning) {
+        /** A change without a warning. */
+        public Change(
+                String vm,
+                String change,
+                String host,
+                boolean freshDisk,
+                boolean olderImage,
+                List<String> differences,
+                Map<String, String> needsRestart,
+                List<String> drift) {
+            this(vm, change, host, freshDisk, olderImage, differences, needsRestart, drift, null);
+        }
+
         /** Creates a change without restart reasons or drift. */
         public Change(
                 String vm,

@@ -188,8 +188,8 @@ final class BackupRestorer {
     /** The entry is unfilled, which keeps VMs away, until the host has the content. */
     private void restoreVolume(String name, BackupState.Volume saved) {
         VolumeEntry volume = saved.entry().movedTo(hosts.get(saved.entry().host()));
-        VolumeEntry unfilled =
-                new VolumeEntry(volume.host(), volume.sizeMib(), saved.content(), true, volume.replicated());
+        VolumeEntry unfilled = new VolumeEntry(
+                volume.host(), volume.sizeMib(), saved.content(), true, volume.replicated(), volume.mountable());
         replaceVolume(name, null, unfilled);
         Picture picture = current();
         if (unfilled.equals(picture.volumes().get(name))) {

@@ -38,7 +38,9 @@ import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.GcPolicy;
 import dev.stardust.vm.spec.Keeping;
 import java.io.IOException;
@@ -122,10 +124,9 @@ final class BundleRoutes {
 
     private CompletionStage<Contents> packNow(Bundles.Pack request, Picture picture, ResolvedSpec now) {
         if (Boolean.TRUE.equals(request.memory())) {
-            now.requireNoFolders();
+            SaveRestrictions.requireSavableMemory(now);
         }
-        boolean disksAlone = Boolean.FALSE.equals(request.memory())
-                || !now.extras().folders().isEmpty();
+        boolean disksAlone = Boolean.FALSE.equals(request.memory()) || SaveRestrictions.savesOnlyDisks(now);
         PackedVm.of(now, "", disksAlone); // Rejects a VM that cannot be packed, before its state is saved.
         new BundleRegions(request).requirePackable(picture, now);
         String made = Instant.now().truncatedTo(ChronoUnit.MILLIS).toString();
@@ -357,6 +358,10 @@ final class BundleRoutes {
                         requireTrust(file, request);
                         BundleContents contents = contents(file, request.key());
                         PackedVm packed = contents.vm();
+                        if (packed.vm().hypervisor().has(Capability.HOST_KERNEL)) {
+                            picture.requireLevel(HostEntry.DENSITY_LEVEL);
+                            requireMountable(file);
+                        }
                         if (!packed.vm().boot().files().isEmpty()) {
                             picture.requireLevel(HostEntry.HANDOVER_LEVEL);
                         }
@@ -368,6 +373,16 @@ final class BundleRoutes {
                         return use.of(new Opened(picture, file, contents, vm));
                     }
                 }));
+    }
+
+    private void requireMountable(BundleFile file) throws IOException {
+        if (file.signerOf(signers()) == null) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    file
+                            + " holds a container, whose disks a host mounts only if a trusted key signed them. Pack it with --sign, and add the signer's stardust-public-key line to "
+                            + settings.data().resolve(Signer.TRUSTED));
+        }
     }
 
     private void requireTrust(BundleFile file, Bundles.Import request) throws IOException {

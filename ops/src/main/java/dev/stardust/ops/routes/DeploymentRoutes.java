@@ -37,6 +37,7 @@ import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.SpecException;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -219,6 +220,8 @@ final class DeploymentRoutes {
 
     private static Plan describe(Resolved wanted, String deployment, List<VmChange> changes) {
         Picture picture = wanted.picture();
+        Map<String, ResolvedSpec> specs = new HashMap<>();
+        wanted.vms().forEach(vm -> specs.put(vm.spec().name(), vm.spec()));
         List<Change> all = changes.stream()
                 .map(change -> new Change(
                         change.vm(),
@@ -228,7 +231,11 @@ final class DeploymentRoutes {
                         change.olderImage(),
                         change.differences(),
                         wanted.verdicts().needsRestart().get(change.vm()),
-                        change.drift()))
+                        change.drift(),
+                        picture.find(Kind.HOSTS, change.host())
+                                .filter(host -> specs.containsKey(change.vm()))
+                                .flatMap(host -> host.warningFor(specs.get(change.vm())))
+                                .orElse(null)))
                 .toList();
         return new Plan(deployment, all, null, null, null);
     }

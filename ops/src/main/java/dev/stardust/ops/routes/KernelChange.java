@@ -18,6 +18,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.image.LayerSupport;
 import dev.stardust.vm.secureboot.BootVerifier;
 import java.io.IOException;
@@ -115,6 +116,10 @@ final class KernelChange {
         String vm = entry.spec().name();
         String cannot = "cannot change the kernel of VM " + vm + ": ";
         ImageLinux linux = entry.spec().linux();
+        if (entry.spec().hypervisor().has(Capability.HOST_KERNEL)) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED, cannot + "it is a container, which runs on its host's kernel");
+        }
         if (linux == null) {
             throw new ClusterException(
                     ErrorCode.REFUSED,

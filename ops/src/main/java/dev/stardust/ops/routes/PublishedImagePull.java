@@ -72,7 +72,7 @@ final class PublishedImagePull {
         Names.require("an image", name);
         requireReplaceable(picture, name);
         NameFile file = repository.resolve(address);
-        checkSigner(file);
+        String signer = checkSigner(file);
         ImageManifest manifest = repository.manifest(file.manifest());
         PublishedImage image =
                 PublishedImage.parse(manifest.config(), address.name()).adaptedTo(picture.kernels());
@@ -80,7 +80,9 @@ final class PublishedImagePull {
             picture.requireLevel(HostEntry.DENSITY_LEVEL);
         }
         Optional<ImageEntry> same = picture.find(Kind.IMAGES, name)
-                .filter(there -> there.manifest().equals(image.disk()) && Objects.equals(there.boot(), image.boot()));
+                .filter(there -> there.manifest().equals(image.disk()) && Objects.equals(there.boot(), image.boot()))
+                .filter(there ->
+                        there.origin() != null && Objects.equals(there.origin().signer(), signer));
         // Parsed again, because the loader must be able to read the longer address.
         String pinned =
                 ImageAddress.parse(address.pinnedTo(file.manifest()).toString()).toString();
@@ -100,7 +102,7 @@ final class PublishedImagePull {
                 : chunks.metadata().size() + chunks.bootFiles().size();
         ClusterDownload.load(download, member.chunks(), all.subList(0, needed), progress);
         ImageOrigin origin = new ImageOrigin(
-                source, Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), image.steps(), null);
+                source, Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), image.steps(), null, signer);
         ImageEntry entry = new ImageEntry(image.disk(), chunks.sizeBytes(), image.sha256(), image.boot(), origin);
         String rootDisk = image.bootSet() == null ? image.disk() : entry.defaultRootDisk(new LargerDisks(() -> member));
         if (!register(name, image, entry, rootDisk, load)) {
@@ -169,12 +171,13 @@ final class PublishedImagePull {
         }
     }
 
-    private void checkSigner(NameFile file) throws IOException {
+    /** Returns the name of the trusted signer, or null. */
+    private String checkSigner(NameFile file) throws IOException {
         Path trusted = settings.data().resolve(Signer.TRUSTED);
         Optional<Signer> signer = Signer.ofImage(file, Signer.read(trusted));
         if (signer.isPresent()) {
             notes.add("signed by " + signer.get().name());
-            return;
+            return signer.get().name();
         }
         String problem = file.signer() == null
                 ? "not signed"
@@ -186,6 +189,7 @@ final class PublishedImagePull {
                             + ". To trust a signer, add the signer's stardust-public-key line to " + trusted);
         }
         notes.add("warning: the image is " + problem);
+        return null;
     }
 
     /** Any host may have to continue the download, so it must need neither a local directory nor credentials. */

@@ -9,6 +9,8 @@ import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Keeping;
@@ -46,7 +48,7 @@ final class VmCloner {
             CompletionStage<SnapshotEntry> from = snapshot != null
                     ? CompletableFuture.completedStage(snapshot)
                     : member.snapshots()
-                            .keep(picture, request.of(), Keeping.WHOLE)
+                            .keep(picture, request.of(), options(picture, request.of()))
                             .thenApply(saved -> new SnapshotEntry(saved.spec(), "", null, null, 0, 0));
             return from.thenCompose(source -> starter.start(
                     picture,
@@ -57,6 +59,14 @@ final class VmCloner {
                     DeployOptions.CAREFUL,
                     job));
         });
+    }
+
+    /** The clones of a container start from a copy of its disks. */
+    private static Keeping options(Picture picture, String vm) {
+        picture.placed(vm);
+        ResolvedSpec spec = picture.vms().get(vm).spec();
+        spec.requireNoFolders();
+        return new Keeping(false, SaveRestrictions.savesOnlyDisks(spec), 0);
     }
 
     static void requireFree(Picture picture, String name) {

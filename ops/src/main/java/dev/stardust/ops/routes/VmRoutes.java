@@ -29,6 +29,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.MemorySize;
 import dev.stardust.vm.spec.Rules;
@@ -145,6 +146,9 @@ final class VmRoutes {
             return spec.boot().kernel() == null
                     ? "built-in test guest"
                     : bootFile(spec.boot().kernel());
+        }
+        if (spec.hypervisor().has(Capability.HOST_KERNEL)) {
+            return "the host's kernel";
         }
         String manifest = spec.linux().kernel().manifest();
         return picture.kernels().byName().entrySet().stream()

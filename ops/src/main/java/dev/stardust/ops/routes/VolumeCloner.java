@@ -41,7 +41,8 @@ final class VolumeCloner {
                     .orElse(null);
             String host = contents.hostForNew(picture, names, request.host() == null ? near : request.host());
             return contents.read(picture, of).thenCompose(kept -> {
-                VolumeEntry copy = new VolumeEntry(host, kept.sizeMib(), kept.content());
+                VolumeEntry copy =
+                        new VolumeEntry(host, kept.sizeMib(), kept.content()).withMountable(kept.mountable() != null);
                 List<Volume> made = new ArrayList<>();
                 CompletionStage<?> all = CompletableFuture.completedStage(null);
                 for (String name : names) {

@@ -126,7 +126,8 @@ final class VolumeContentRoutes {
             ChunkId content = new ImageImporter(node.get().chunks().tier())
                     .importImage(disk, false, job::progress)
                     .root();
-            volume = new VolumeEntry(host, (int) Math.max(neededMib, wantedMib), content.hex());
+            volume = new VolumeEntry(host, (int) Math.max(neededMib, wantedMib), content.hex())
+                    .withMountable(disk.isCreatedFromFiles());
         }
         uploads.deleteIfUploaded(file);
         return volume;

@@ -11,6 +11,7 @@ import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.actor.VolumeOrder;
 import dev.stardust.vm.actor.VolumeOrder.Verb;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -66,7 +67,30 @@ final class VolumeContents {
                                         .map(VolumeMount::content)
                                         .findFirst()
                                         .orElseGet(() -> manifestOf(done))))
-                .thenApply(content -> VolumeSnapshot.now(content, volume.sizeMib()));
+                .thenCompose(content -> snapshotOf(name, volume, content));
+    }
+
+    /** Describes content that was just read. A VM may have taken the volume since {@code before} was its entry. */
+    CompletionStage<VolumeSnapshot> snapshotOf(String name, VolumeEntry before, String content) {
+        VolumeSnapshot snapshot = VolumeSnapshot.now(content, before.sizeMib());
+        return before.mountable() == null
+                ? CompletableFuture.completedStage(snapshot)
+                : catalog()
+                        .current()
+                        .thenApply(now -> snapshot.withMountable(now.find(Kind.VOLUMES, name)
+                                .map(VolumeEntry::mountable)
+                                .isPresent()));
+    }
+
+    /** Keeps containers away from a volume that is about to get content which a host must not mount. */
+    CompletionStage<?> prepareFor(String name, VolumeEntry volume, VolumeSnapshot content) {
+        return volume.mountable() == null || content.mountable() != null
+                ? CompletableFuture.completedStage(null)
+                : catalog().change("resetting volume " + name, now -> {
+                    ContainerRules.requireNoContainer(
+                            now, name, "a snapshot that a VM may have written cannot replace");
+                    return put(now, name, VolumeRoutes.find(now, name).withMountable(false));
+                });
     }
 
     CompletionStage<VolumeOrder.Done> send(

@@ -30,16 +30,17 @@ final class VolumeRestorer {
                     ? request.to()
                     : name + "@" + request.to();
             VolumeSnapshot target = to == null
-                    ? VolumeSnapshot.now(volume.origin(), volume.sizeMib())
+                    ? VolumeSnapshot.now(volume.origin(), volume.sizeMib()).withMountable(volume.mountable() != null)
                     : VolumeRoutes.findSnapshot(picture, to);
             // Growing by zero bytes saves the contents. Like the reset, it is rejected while a VM uses the volume.
             CompletionStage<String> before = request.forget()
                     ? CompletableFuture.completedStage(null)
                     : contents.send(picture, Verb.GROW, name, volume, volume.origin())
-                            .thenCompose(done -> contents.registerSnapshot(
-                                    name, null, VolumeSnapshot.now(VolumeContents.manifestOf(done), volume.sizeMib())))
+                            .thenCompose(done -> contents.snapshotOf(name, volume, VolumeContents.manifestOf(done)))
+                            .thenCompose(kept -> contents.registerSnapshot(name, null, kept))
                             .thenApply(Moment::name);
-            return before.thenCompose(snapshot -> contents.send(picture, Verb.REPLACE, name, volume, target.content())
+            return before.thenCompose(snapshot -> contents.prepareFor(name, volume, target)
+                    .thenCompose(prepared -> contents.send(picture, Verb.REPLACE, name, volume, target.content()))
                     .thenCompose(done -> contents.recordSize(name, done, target.sizeMib()))
                     .thenCompose(now -> node.get().snapshots().volumeWasReset(name))
                     .thenApply(done -> new Volumes.WentBack(name, snapshot, target.orphaned())));

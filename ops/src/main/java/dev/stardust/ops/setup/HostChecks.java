@@ -14,6 +14,7 @@ import dev.stardust.ops.member.StoredMembership;
 import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.vm.actor.Hypervisors;
+import dev.stardust.vm.container.host.ContainerSupport;
 import dev.stardust.vm.network.firewall.FirewallCheck;
 import dev.stardust.vm.qemu.QemuSupport;
 import dev.stardust.vm.spec.Hypervisor;
@@ -75,6 +76,7 @@ public final class HostChecks {
 
     private List<Finding> all(Hypervisors found) throws IOException {
         List<Finding> findings = new ArrayList<>(List.of(kvm(found, Path.of("/dev/kvm")), qemu(found)));
+        findings.add(containers());
         findings.addAll(new DataChecks(config).all());
         findings.addAll(firewall(found.kvm().linux() && HostProbes.usesBridge(settings)));
         clock().ifPresent(findings::add);
@@ -125,6 +127,20 @@ public final class HostChecks {
         String fix = "sudo " + HostPackages.install("qemu-system-x86") + " util-linux && " + stardust("down") + " && "
                 + stardust("up");
         return found.kvm().linux() ? Finding.warning("qemu", why, fix) : Finding.error("qemu", why, fix);
+    }
+
+    /** A host without containers is healthy, because they are optional. */
+    private Finding containers() {
+        return ContainerSupport.warning()
+                .map(text -> Finding.warning(
+                        "containers",
+                        text.replaceFirst("^warning: ", ""),
+                        "echo +cpu +memory +pids | sudo tee /sys/fs/cgroup/cgroup.subtree_control"))
+                .orElseGet(() -> Finding.ok(
+                        "containers",
+                        ContainerSupport.problem()
+                                .map("not available on this host: "::concat)
+                                .orElse("systemd-nspawn and the cgroup controllers are available")));
     }
 
     Finding ports() {

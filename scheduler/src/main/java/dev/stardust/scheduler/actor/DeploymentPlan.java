@@ -12,6 +12,7 @@ import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.ImageHosts;
 import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.scheduler.placement.Placer;
+import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
@@ -132,6 +133,8 @@ public final class DeploymentPlan {
                 .map(plan::identified)
                 .map(plan.vms::of)
                 .toList();
+        ContainerRules.requireAdmissible(
+                picture, unplaced.stream().map(step -> step.entry().spec()).toList());
         plan.place(unplaced);
         plan.addGone();
         plan.revision = plan.addsRevision() ? plan.previous + 1 : plan.previous;

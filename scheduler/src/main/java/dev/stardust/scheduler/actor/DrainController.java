@@ -7,6 +7,7 @@ import dev.stardust.scheduler.placement.DrainPlan.Step;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.StopCause;
+import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
@@ -63,26 +64,25 @@ final class DrainController {
         triedMs.keySet().retainAll(picture.placements().entrySet());
         List<Step> steps = DrainPlan.of(picture, host, views, nowMs);
         StopCause cause = StopCause.drainOf(picture.hostName(host));
-        steps.stream()
-                .filter(step -> step.fate() == Fate.STOPS)
-                .forEach(step -> hosts.tell(
-                        host,
-                        step.vm(),
-                        STOP_TIMEOUT,
-                        told -> new HostActor.Act(step.vm(), HostActor.Verb.END, null, cause, told)));
+        steps.stream().filter(step -> step.fate() == Fate.STOPS).forEach(step -> stop(host, step.vm(), cause));
         Function<Step, Long> tried = step -> triedMs.getOrDefault(Map.entry(step.vm(), picture.placed(step.vm())), 0L);
         List<Step> next = steps.stream()
                 .filter(step -> step.fate() == Fate.QUEUED || step.fate() == Fate.STUCK)
                 .filter(step -> Math.abs(nowMs - tried.apply(step)) >= RETRY_INTERVAL_MS)
-                .sorted(Comparator.comparing(tried))
+                .sorted(Comparator.comparing(tried).thenComparing(step -> mustStopFirst(picture, views.get(step.vm()))))
                 .limit(Math.max(
                         0,
                         MAX_CONCURRENT_MOVES
                                 - steps.stream()
-                                        .filter(step -> step.fate() == Fate.MOVING)
+                                        .filter(step -> step.fate() == Fate.MOVING
+                                                || isStoppingToMove(picture, views.get(step.vm())))
                                         .count()))
                 .toList();
         for (Step step : next) {
+            if (mustStopFirst(picture, views.get(step.vm()))) {
+                stop(host, step.vm(), StopCause.leaving(picture.hostName(host)));
+                continue;
+            }
             Placement from = picture.placed(step.vm());
             triedMs.put(Map.entry(step.vm(), from), nowMs);
             Attempt attempt = new Attempt(UUID.randomUUID().toString(), step.vm(), host, step.to(), from.epoch());
@@ -92,5 +92,17 @@ final class DrainController {
                 move.accept(attempt, "because " + picture.hostName(host) + " is drained");
             }
         }
+    }
+
+    private static boolean mustStopFirst(Picture picture, VmView view) {
+        return DrainPlan.movesByRestart(picture.vms().get(view.name())) && !DrainPlan.isRelocatable(picture, view);
+    }
+
+    private static boolean isStoppingToMove(Picture picture, VmView view) {
+        return view != null && view.in(VmState.STOPPING) && mustStopFirst(picture, view);
+    }
+
+    private void stop(String host, String vm, StopCause cause) {
+        hosts.tell(host, vm, STOP_TIMEOUT, told -> new HostActor.Act(vm, HostActor.Verb.END, null, cause, told));
     }
 }

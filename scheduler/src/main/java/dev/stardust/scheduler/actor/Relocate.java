@@ -135,7 +135,9 @@ record Relocate(
                 attempt.target(),
                 FailoverPlan.onSavedDisks(now.vms().get(vm), saved),
                 "it was moved with its disks from the drained host " + now.hostName(attempt.source())
-                        + ", where it was not running");
+                        + (DrainPlan.movesByRestart(now.vms().get(vm))
+                                ? ", and restarted"
+                                : ", where it was not running"));
         List<Compare> when = Stream.of(Kind.VMS, Kind.PLACEMENTS, Kind.BOOKINGS)
                 .map(kind -> now.unchanged(kind, vm))
                 .toList();

@@ -11,6 +11,7 @@ import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.scheduler.placement.Placer;
+import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Quota;
@@ -64,6 +65,7 @@ public record Resize(byte[] packedVms, int timeoutS, ActorRef<Scheduler.Decided>
                     "it was started from the saved memory of a base, which only works with the original settings. Run a new VM instead");
         }
         VmEntry wanted = withVolumesPlanned(picture, before, both.get(1));
+        ContainerRules.requireAdmissible(picture, List.of(wanted.spec()));
         requireCapacity(picture, before, wanted, host);
         requireQuota(picture, before, wanted);
 
@@ -79,7 +81,11 @@ public record Resize(byte[] packedVms, int timeoutS, ActorRef<Scheduler.Decided>
             }
             // Writing an existing volume too makes a concurrent removal of it check its users again.
             when.add(picture.unchanged(Kind.VOLUMES, mount.name()));
-            then.add(Kind.VOLUMES.put(mount.name(), volume == null ? new VolumeEntry(host, mount.sizeMib()) : volume));
+            then.add(Kind.VOLUMES.put(
+                    mount.name(),
+                    volume == null
+                            ? ContainerRules.newVolume(host, wanted.spec(), mount.now(null))
+                            : ContainerRules.usedBy(wanted.spec(), mount, volume)));
         }
         return new WishPlan(
                 Set.of(vm), List.of(), new Change<>(when, then, null), (catalog, hosts, progress) -> new ResizeExecutor(

@@ -3,6 +3,7 @@ package dev.stardust.scheduler.actor;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.scheduler.actor.DeploymentPlan.Step;
+import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -94,6 +95,7 @@ final class VmSteps {
                     before,
                     place);
         }
+        ContainerRules.requireSameRuntime(before.spec(), wanted.spec());
         requireLocalHostDirectories(wanted, before, place);
         requireValidMemoryChange(before.spec(), wanted.spec());
         boolean older = SpecChange.hasOtherImages(before, wanted.spec()) && !isOnSnapshotOfOlderVersion(before);

@@ -2,7 +2,9 @@ package dev.stardust.scheduler.actor;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.VolumeMount;
@@ -133,9 +135,11 @@ final class VolumePlan {
         Map<String, VolumeEntry> used = new TreeMap<>();
         for (int i = 0; i < vms.size(); i++) {
             for (VolumeMount volume : vms.get(i).spec().extras().volumes()) {
-                VolumeEntry made = new VolumeEntry(hostOf.apply(i), volume.sizeMib(), volume.content());
+                ResolvedSpec user = vms.get(i).spec();
+                VolumeEntry made = ContainerRules.newVolume(hostOf.apply(i), user, volume);
                 used.putIfAbsent(
                         volume.name(), there.getOrDefault(volume.name(), made).sized(volume.sizeMib()));
+                used.compute(volume.name(), (name, entry) -> ContainerRules.usedBy(user, volume, entry));
             }
         }
         return used;

@@ -10,6 +10,7 @@ import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.GcStats;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -83,6 +84,7 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
     @Override
     public Supplier<CompletionStage<?>> permit(VmRecord vm) {
         Picture now = catalog.now();
+        ContainerRules.requireMountable(now, vm.spec());
         Placement place = now.placements().get(vm.name());
         if (vm.state() == VmState.INCOMING) {
             return isGuarded(vm)

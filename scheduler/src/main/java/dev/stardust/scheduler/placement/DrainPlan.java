@@ -8,6 +8,7 @@ import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.driver.Capability;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -105,6 +106,10 @@ public final class DrainPlan {
         }
         if (view.in(VmState.PAUSED)) {
             return Optional.of(new Step(vm, Fate.STAYS, "", "it is paused. Run 'stardust unpause " + vm + "'"));
+}
+        if (movesByRestart(picture.vms().get(vm))) {
+            return FailoverPlan.relocationObstacle(picture, picture.vms().get(vm))
+                    .map(why -> new Step(vm, Fate.STAYS, "", why));
         }
         try {
             picture.requireMovable(vm);
@@ -119,7 +124,14 @@ public final class DrainPlan {
         return Demand.of(
                 picture,
                 vm,
-                isStopped(view) ? vm.spec().needs() : view.hypervisor().split("/", 2)[0]);
+                isStopped(view) || movesByRestart(vm)
+                        ? vm.spec().needs()
+                        : view.hypervisor().split("/", 2)[0]);
+    }
+
+    /** Whether a VM cannot migrate live, so that a drain stops it and starts it on the target with its disks. */
+    public static boolean movesByRestart(VmEntry vm) {
+        return !vm.spec().hypervisor().driver().has(Capability.SAVE_MEMORY);
     }
 
     private static boolean isStopped(VmView view) {

@@ -183,10 +183,27 @@ public final class FailoverPlan {
     static boolean canMoveStopped(Picture picture, String vm) {
         return picture.allHaveLevel(HostEntry.VM_TRACKING_LEVEL)
                 && picture.find(Kind.VMS, vm)
-                        .filter(entry -> entry.failsOver()
-                                && !entry.awaitsHost()
-                                && volumeObstacle(picture, entry).isEmpty())
+                        .filter(entry -> (entry.failsOver() || DrainPlan.movesByRestart(entry))
+                                && relocationObstacle(picture, entry).isEmpty())
                         .isPresent();
+    }
+
+    /** Returns what ties a VM to its host even while it is stopped. */
+    static Optional<String> relocationObstacle(Picture picture, VmEntry entry) {
+        if (entry.awaitsHost()) {
+            return Optional.of("a deploy is changing it");
+        }
+        if (entry.passing() != null) {
+            return Optional.of("it was started with --rm, so a restart would remove it");
+        }
+        if (!entry.spec().extras().folders().isEmpty()) {
+            return Optional.of("it mounts a host directory");
+        }
+        return entry.spec().extras().volumes().stream()
+                .filter(volume -> volume.readOnly() && volume.replicated() == null)
+                .findFirst()
+                .map(volume -> "its volume " + volume.name() + " is read-only")
+                .or(() -> volumeObstacle(picture, entry));
     }
 
     /** Returns the entry with which another host boots a VM from the disks that were {@code saved} while it was stopped. */

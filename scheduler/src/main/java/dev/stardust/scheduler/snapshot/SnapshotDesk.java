@@ -19,6 +19,7 @@ import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.VmEntry;
@@ -136,11 +137,11 @@ public final class SnapshotDesk {
      * holds back garbage collection.
      */
     private static Keeping hostOptions(Picture picture, String vm, Keeping how, Label label) {
-        boolean folders = picture.find(Kind.VMS, vm)
-                .filter(entry -> !entry.spec().extras().folders().isEmpty())
+        boolean onlyDisks = picture.find(Kind.VMS, vm)
+                .filter(entry -> SaveRestrictions.savesOnlyDisks(entry.spec()))
                 .isPresent();
-        if (folders && label.part() == null) {
-            // The state of virtiofsd cannot be saved. An older node would give the host directories to clones.
+        if (onlyDisks && label.part() == null) {
+            // An older node would give the host directories to clones.
             picture.requireLevel(HostEntry.HOTPLUG_LEVEL);
             return new Keeping(how.quiesce(), true, how.level());
         }
@@ -237,7 +238,7 @@ public final class SnapshotDesk {
     /** Asks the VM's host to save the VM's current state. The result is not yet recorded in the cluster state. */
     public CompletionStage<BaseSaver.Saved> keep(Picture picture, String vm, Keeping how) {
         if (how.savesState()) {
-            picture.find(Kind.VMS, vm).ifPresent(entry -> entry.spec().requireNoFolders());
+            picture.find(Kind.VMS, vm).ifPresent(entry -> SaveRestrictions.requireSavableMemory(entry.spec()));
         }
         return keepToPack(picture, vm, how);
     }

@@ -39,9 +39,17 @@ public record DeviceReports(List<DeviceReport> devices, String error) implements
                         && device.metrics().gauges().getOrDefault("tcp_connections", 1L) == 0);
     }
 
-    /** Combines the device reports with the guest agent's metrics, if there are any. */
-    static DeviceReports of(List<DeviceReport> devices, SortedMap<String, Long> guest) {
-        List<DeviceReport> all = new ArrayList<>(devices);
+    /** Combines the device reports with the guest's metrics, which come from its agent and from its machine. */
+    static DeviceReports of(List<DeviceReport> devices, SortedMap<String, Long> ofAgent) {
+        List<DeviceReport> all = new ArrayList<>();
+        SortedMap<String, Long> guest = new TreeMap<>(ofAgent);
+        for (DeviceReport device : devices) {
+            if (device.name().equals(GUEST)) {
+                guest.putAll(device.metrics().gauges());
+            } else {
+                all.add(device);
+            }
+        }
         if (!guest.isEmpty()) {
             DeviceMetrics measured = new DeviceMetrics(new TreeMap<>(), guest, new TreeMap<>());
             all.add(new DeviceReport(GUEST, false, 0, "", measured));

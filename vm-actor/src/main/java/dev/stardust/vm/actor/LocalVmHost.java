@@ -371,6 +371,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         return persistent
                 .map(service -> service.warning(vm))
                 .filter(text -> !text.isEmpty())
+                .or(() -> Optional.of(requests.containers().warning(vm)).filter(text -> !text.isEmpty()))
                 .orElseGet(() -> networks.warning(vm));
     }
 

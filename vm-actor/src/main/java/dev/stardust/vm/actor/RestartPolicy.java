@@ -1,6 +1,7 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.hypervisor.machine.MachineStatus;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.Rules;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
@@ -34,6 +35,8 @@ final class RestartPolicy {
                     case ALWAYS ->
                         drained || (!boot.equals(vm.stoppedIn()) && !vm.wasStoppedFor(StopCause.Kind.UNWANTED));
                 };
+        // Without live migration a drain moves a workload by restarting it.
+        starts |= drained && !vm.spec().hypervisor().driver().has(Capability.SAVE_MEMORY);
         return starts
                 ? OptionalLong.of(Math.min(LONGEST_DELAY_MS, FIRST_DELAY_MS << Math.min(vm.restarts(), MAX_DOUBLINGS)))
                 : OptionalLong.empty();

@@ -3,9 +3,9 @@ package dev.stardust.vm.actor;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.guest.GuestAgents;
 import dev.stardust.vm.worker.RemoteMachine;
-import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
@@ -39,7 +39,10 @@ final class SnapshotRequestHandler {
         try {
             if (machine.isPresent()) {
                 ResolvedSpec spec = vm.record().spec();
-                (m.how().savesState() ? spec : spec.withFolders(List.of())).requireSavable();
+                SaveRestrictions.requireSavableDisks(spec);
+                if (m.how().savesState()) {
+                    SaveRestrictions.requireSavableMemory(spec);
+                }
             }
 
         } catch (ClusterException e) {

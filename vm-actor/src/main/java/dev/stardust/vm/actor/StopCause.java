@@ -36,6 +36,11 @@ public record StopCause(Kind kind, String text) {
         return new StopCause(Kind.DRAIN, "the drain of host " + host + " reached its deadline");
     }
 
+    /** A stop that is the first half of a move off a drained host. */
+    public static StopCause leaving(String host) {
+        return new StopCause(Kind.DRAIN, "it is moving off the drained host " + host);
+    }
+
     /** A stop because a deployment was scaled down or pruned. */
     public static StopCause droppedFrom(String deployment) {
         return new StopCause(Kind.UNWANTED, "deployment " + deployment + " no longer includes it");

@@ -10,9 +10,11 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.KeyWrapper;
 import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.hypervisor.memory.MemoryLayout;
+import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.StoredFile;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.network.PortForward;
@@ -134,7 +136,8 @@ public record PackedVm(
                                 + "), which a bundle cannot refer to");
             }
         }
-        saved.withFolders(List.of()).requireSavable();
+        SaveRestrictions.requireSavableDisks(saved);
+        ContainerRules.requireValid(saved);
         for (VolumeMount volume : saved.extras().volumes()) {
             if (volume.readOnly()) {
                 throw new ClusterException(
@@ -168,7 +171,7 @@ public record PackedVm(
                 // VMs.
                 vm.strict() || vm.extras().vsock() || !disksAlone,
                 null,
-                disksAlone ? Hypervisor.AUTO : vm.hypervisor(),
+                disksAlone && !vm.hypervisor().has(Capability.HOST_KERNEL) ? Hypervisor.AUTO : vm.hypervisor(),
                 vm.linux() == null || vm.hasSecureBoot()
                         ? vm.linux()
                         : vm.linux().withoutSignedOriginal(),
@@ -323,6 +326,9 @@ public record PackedVm(
         require(vm.memoryMib() >= LEAST_MIB && vm.memoryMib() <= MemoryLayout.MOST_MIB);
         require(vm.cpus().count() > 0 && vm.cpus().count() <= MOST_CPUS);
         require(vm.linux() == null || !vm.disks().isEmpty());
+        require(vm.linux() == null
+                || vm.linux().kernel() != null
+                || vm.hypervisor().has(Capability.HOST_KERNEL));
         require(vm.id() == null || vm.id().matches("[0-9a-f]{32}"));
         require(HOST_NAME.matcher(vm.hostName()).matches());
         require(vm.patienceS() >= 0 && vm.patienceS() <= MOST_WAIT_S);

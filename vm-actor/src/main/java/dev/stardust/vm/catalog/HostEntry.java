@@ -3,6 +3,7 @@ package dev.stardust.vm.catalog;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.cluster.security.TlsStage;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Shape;
 import java.util.List;
@@ -24,6 +25,8 @@ import java.util.Optional;
  * @param lackedCpus the CPU levels that each hypervisor cannot provide; older versions omit it
  * @param tls the label of the node's {@link TlsStage}; older versions omit it
  * @param system the operating system, such as {@code macos}; null for Linux, and older versions omit it
+ * @param containerProblem why the host cannot run containers; null if it can, and older versions omit it
+ * @param containerWarning which limits the host cannot enforce on containers, or null
  */
 public record HostEntry(
         String name,
@@ -37,7 +40,9 @@ public record HostEntry(
         int level,
         Map<Hypervisor, List<String>> lackedCpus,
         String tls,
-        String system) {
+        String system,
+        String containerProblem,
+        String containerWarning) {
     /** The feature level with restart and placement rules, fencing, events and garbage collection. */
     public static final int UPKEEP_LEVEL = 1;
 
@@ -66,6 +71,37 @@ public record HostEntry(
         hypervisors = hypervisors == null ? List.of(Hypervisor.KVM) : List.copyOf(hypervisors);
         speaks = Math.max(speaks, WireVersion.FIRST);
         lackedCpus = lackedCpus == null ? Map.of() : Map.copyOf(lackedCpus);
+    }
+
+    /** Creates an entry without a container problem. */
+    public HostEntry(
+            String name,
+            HostAddress address,
+            int memoryMib,
+            int cpus,
+            List<Hypervisor> hypervisors,
+            boolean linuxOnKvm,
+            int speaks,
+            boolean savesVms,
+            int level,
+            Map<Hypervisor, List<String>> lackedCpus,
+            String tls,
+            String system) {
+        this(
+                name,
+                address,
+                memoryMib,
+                cpus,
+                hypervisors,
+                linuxOnKvm,
+                speaks,
+                savesVms,
+                level,
+                lackedCpus,
+                tls,
+                system,
+                null,
+                null);
     }
 
     /** Creates the entry of a Linux host. */
@@ -137,7 +173,9 @@ public record HostEntry(
                 level,
                 lackedCpus,
                 tls,
-                system);
+                system,
+                containerProblem,
+                containerWarning);
     }
 
     /** Returns the TLS stage that the node had when it last registered. */
@@ -156,6 +194,11 @@ public record HostEntry(
         return hypervisors.contains(Hypervisor.KVM) && (linuxOnKvm || !linux) ? Hypervisor.KVM : Hypervisor.QEMU;
     }
 
+    /** Returns what the user should know about running that VM here. Internal: not part of the supported API. */
+    public Optional<String> warningFor(ResolvedSpec spec) {
+        return Optional.ofNullable(spec.hypervisor().has(Capability.HOST_KERNEL) ? containerWarning : null);
+    }
+
     boolean lacks(Hypervisor hypervisor, String cpuLevel) {
         return lackedCpus.getOrDefault(hypervisor, List.of()).contains(cpuLevel);
     }
@@ -165,6 +208,11 @@ public record HostEntry(
      * unknown.
      */
     public Optional<String> unfitFor(ResolvedSpec spec) {
+        if (spec.hypervisor().has(Capability.HOST_KERNEL)) {
+            return level < DENSITY_LEVEL
+                    ? Optional.of("runs an older Stardust without containers")
+                    : Optional.ofNullable(containerProblem).map("cannot run containers: "::concat);
+        }
         if (spec.extras().persistentMemory() != null) {
             if (level < PERSISTENT_MEMORY_LEVEL) {
                 return Optional.of("runs an older Stardust without persistent memory");

@@ -3,7 +3,7 @@ package dev.stardust.vm.catalog;
 /**
  * The resolved kernel, initrd and root settings with which a VM boots Linux from an image.
  *
- * @param kernel the kernel
+ * @param kernel the kernel, or null if the disk belongs to a container
  * @param initrd the image's own initrd, or null for Stardust's
  * @param modules a tar of the kernel modules for Stardust's initrd, or null
  * @param root as in {@link ImageBoot}
@@ -26,7 +26,9 @@ public record ImageLinux(
 
     /** Returns a copy without the kernel's signed original, which only Secure Boot needs. */
     public ImageLinux withoutSignedOriginal() {
-        return new ImageLinux(kernel.withSignedOriginal(null), initrd, modules, root, rootType, init, args);
+        return kernel == null
+                ? this
+                : new ImageLinux(kernel.withSignedOriginal(null), initrd, modules, root, rootType, init, args);
     }
 
     static ImageLinux of(ImageBoot boot, Kernels kernels, String vm) {

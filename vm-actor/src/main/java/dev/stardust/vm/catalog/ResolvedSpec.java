@@ -2,6 +2,7 @@ package dev.stardust.vm.catalog;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.vm.catalog.StartSource.Restore;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.network.GuestNic;
 import dev.stardust.vm.network.NicSpec;
 import dev.stardust.vm.network.PortForward;
@@ -480,7 +481,7 @@ public record ResolvedSpec(
 
     /** Returns the label of the hypervisor that the host must have, or an empty string if any will do. */
     public String needs() {
-        return hypervisor == Hypervisor.AUTO ? "" : hypervisor.label();
+        return hypervisor == Hypervisor.AUTO || hypervisor.has(Capability.HOST_KERNEL) ? "" : hypervisor.label();
     }
 
     /** Returns whether the guest is known to be the built-in test guest, which has no guest agent. */

@@ -3,6 +3,7 @@ package dev.stardust.vm.catalog;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.boot.BootSpec;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.Optional;
 import java.util.stream.Collectors;
@@ -13,13 +14,36 @@ public final class SaveRestrictions {
 
     /** Refuses a VM whose state cannot be saved. */
     static void requireSavable(ResolvedSpec vm) {
+        requireSavableDisks(vm);
+        requireSavableMemory(vm);
+    }
+
+    /** Whether a snapshot of the VM holds only its disks, whatever the request includes. */
+    public static boolean savesOnlyDisks(ResolvedSpec vm) {
+        return !vm.hypervisor().driver().has(Capability.SAVE_MEMORY)
+                || !vm.extras().folders().isEmpty();
+    }
+
+    /** Refuses a VM that {@link #savesOnlyDisks}. */
+    public static void requireSavableMemory(ResolvedSpec vm) {
+        if (!vm.hypervisor().driver().has(Capability.SAVE_MEMORY)) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    vm.name()
+                            + " is a container, so it cannot be migrated live, and its memory cannot be saved. 'stardust snapshot create "
+                            + vm.name() + "' saves its disks, and 'stardust drain' restarts it on another host");
+        }
+        requireNoFolders(vm);
+    }
+
+    /** Refuses a VM that cannot even be paused to save its disks. */
+    public static void requireSavableDisks(ResolvedSpec vm) {
         if (vm.boot().protocol() == BootSpec.Protocol.BIOS) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
                     "cannot save or move VM " + vm.name()
                             + ": it was booted through a BIOS. Boot its CD without 'boot: bios' (--iso-boot=fast) instead");
         }
-        requireNoFolders(vm);
     }
 
     /** Refuses a VM that mounts a host directory. */

@@ -6,6 +6,7 @@ import dev.stardust.vm.catalog.ResolvedSpec.Disk;
 import dev.stardust.vm.catalog.ResolvedSpec.Nic;
 import dev.stardust.vm.catalog.ResolvedSpec.Sizes;
 import dev.stardust.vm.device.DeviceKinds;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.EditDistance;
 import dev.stardust.vm.spec.Extras;
@@ -33,7 +34,7 @@ final class SpecResolver {
         for (VmSpec.Disk disk : spec.disks()) {
             boolean root = disks.isEmpty() && start != null;
             ImageEntry image = images.get(disk.image());
-            if (image.layered()) {
+            if (image.layered() && !spec.hypervisor().has(Capability.HOST_KERNEL)) {
                 image = sizes.mountable(image, root ? kernels.find(start.kernel(), spec.name()) : null);
                 start = root ? image.boot() : start;
             }
@@ -54,11 +55,19 @@ final class SpecResolver {
                     spec.strict() || spec.extras().vsock(),
                     spec.spread(),
                     spec.hypervisor(),
-                    start == null ? null : ImageLinux.of(start, kernels, spec.name()),
+                    linux(spec, start, images, kernels),
                     workload(spec, start),
                     null);
         }
         return fromBase(spec, find("base", spec.base(), bases, spec.name()));
+    }
+
+    private static ImageLinux linux(VmSpec spec, ImageBoot start, Map<String, ImageEntry> images, Kernels kernels) {
+        if (spec.hypervisor().has(Capability.HOST_KERNEL)) {
+            String image = spec.disks().get(0).image();
+            return ContainerRules.root(spec.name(), image, images.get(image));
+        }
+        return start == null ? null : ImageLinux.of(start, kernels, spec.name());
     }
 
     private static ResolvedSpec fromBase(VmSpec spec, BaseEntry base) {

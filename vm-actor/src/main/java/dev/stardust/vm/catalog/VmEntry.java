@@ -173,6 +173,7 @@ public record VmEntry(
 
     /** Returns this VM restored to a snapshot. If the snapshot has no memory, a VM of a deployment boots its current revision. */
     public VmEntry back(ResolvedSpec other, String snapshot) {
+        ContainerRules.requireSameRuntime(spec, other);
         VmEntry restored =
                 asMade().at(snapshot).restoredAs(SpecChange.namingImages(SpecRestore.into(spec, other), this));
         if (revision != null) {

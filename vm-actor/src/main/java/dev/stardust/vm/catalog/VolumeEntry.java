@@ -18,8 +18,16 @@ import java.util.stream.Stream;
  * @param origin the manifest of its initial content, or null if it started empty
  * @param unfilled true until the host has the initial content; else null
  * @param replicated true if it was created as replicated, which applies to every VM that writes to it; else null
+ * @param mountable true if the cluster created its file system and no VM could write to it since, so that a host may
+ *     mount it for a container; else null
  */
-public record VolumeEntry(String host, int sizeMib, String origin, Boolean unfilled, Boolean replicated) {
+public record VolumeEntry(
+        String host, int sizeMib, String origin, Boolean unfilled, Boolean replicated, Boolean mountable) {
+    /** A volume that only VMs can use. */
+    public VolumeEntry(String host, int sizeMib, String origin, Boolean unfilled, Boolean replicated) {
+        this(host, sizeMib, origin, unfilled, replicated, null);
+    }
+
     /** A volume whose durability is left to its VMs. */
     public VolumeEntry(String host, int sizeMib, String origin, Boolean unfilled) {
         this(host, sizeMib, origin, unfilled, null);
@@ -37,17 +45,22 @@ public record VolumeEntry(String host, int sizeMib, String origin, Boolean unfil
 
     /** Returns a copy with another size. */
     public VolumeEntry sized(int mib) {
-        return new VolumeEntry(host, mib, origin, unfilled, replicated);
+        return new VolumeEntry(host, mib, origin, unfilled, replicated, mountable);
     }
 
     /** Returns a copy that records whether the host has the initial content. */
     public VolumeEntry filled(boolean filled) {
-        return new VolumeEntry(host, sizeMib, origin, filled ? null : true, replicated);
+        return new VolumeEntry(host, sizeMib, origin, filled ? null : true, replicated, mountable);
+    }
+
+    /** Returns a copy that containers can or cannot use. */
+    public VolumeEntry withMountable(boolean may) {
+        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, may ? true : null);
     }
 
     /** Returns a copy on another host. */
     public VolumeEntry movedTo(String other) {
-        return new VolumeEntry(other, sizeMib, origin, null, replicated);
+        return new VolumeEntry(other, sizeMib, origin, null, replicated, mountable);
     }
 
     /**

@@ -13,8 +13,14 @@ import java.util.List;
  * @param made the creation time, ISO 8601
  * @param orphaned true once its volume has been removed, so that a later volume of that name is not taken for it;
  *     else null
+ * @param mountable as in {@link VolumeEntry}
  */
-public record VolumeSnapshot(String content, int sizeMib, String made, Boolean orphaned) {
+public record VolumeSnapshot(String content, int sizeMib, String made, Boolean orphaned, Boolean mountable) {
+    /** A snapshot that only VMs can use. */
+    public VolumeSnapshot(String content, int sizeMib, String made, Boolean orphaned) {
+        this(content, sizeMib, made, orphaned, null);
+    }
+
     /** A snapshot of a volume that exists. */
     public VolumeSnapshot(String content, int sizeMib, String made) {
         this(content, sizeMib, made, null);
@@ -26,7 +32,7 @@ public record VolumeSnapshot(String content, int sizeMib, String made, Boolean o
         picture.all(Kind.VOLUME_SNAPSHOTS).forEach((name, kept) -> {
             if (name.startsWith(volume + "@") && kept.orphaned == null) {
                 ops.add(Kind.VOLUME_SNAPSHOTS.put(
-                        name, new VolumeSnapshot(kept.content, kept.sizeMib, kept.made, true)));
+                        name, new VolumeSnapshot(kept.content, kept.sizeMib, kept.made, true, kept.mountable)));
             }
         });
         return ops;
@@ -36,5 +42,10 @@ public record VolumeSnapshot(String content, int sizeMib, String made, Boolean o
     public static VolumeSnapshot now(String content, int sizeMib) {
         return new VolumeSnapshot(
                 content, sizeMib, Instant.now().truncatedTo(ChronoUnit.MILLIS).toString());
+    }
+
+    /** Returns a copy that containers can or cannot use. */
+    public VolumeSnapshot withMountable(boolean may) {
+        return new VolumeSnapshot(content, sizeMib, made, orphaned, may ? true : null);
     }
 }

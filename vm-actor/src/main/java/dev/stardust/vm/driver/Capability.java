@@ -2,6 +2,10 @@ package dev.stardust.vm.driver;
 
 /** A property that only some {@link Driver}s have. */
 public enum Capability {
+    /** A machine's memory can be saved, which memory snapshots and live migration need. */
+    SAVE_MEMORY,
+    /** The workload runs on the host's kernel, which mounts its disks. It has no virtual hardware. */
+    HOST_KERNEL,
     /** The driver provides NAT and published ports itself, so the host creates no interface for them. */
     USER_NETWORK,
     /** Network interfaces can have a bandwidth limit. */

@@ -12,6 +12,7 @@ import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.disk.BaseExport.Reply;
 import dev.stardust.vm.disk.BaseExport.Taken;
 import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.driver.MountedDisks;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.MemoryTransfer;
 import dev.stardust.vm.worker.WorkerCodec;
@@ -129,7 +130,23 @@ final class VmExport {
         return NO_LAYERS;
     }
 
+    private Taken exportMounted(MountedDisks disks, JsonNode args) throws IOException {
+        long beganNs = System.nanoTime();
+        try {
+            disks.freeze();
+            return new Taken(
+                    freeze(folder(args)).layers(),
+                    new byte[0],
+                    TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - beganNs));
+        } finally {
+            disks.thaw();
+        }
+    }
+
     private Taken pauseAndExport(JsonNode args) throws IOException {
+        if (vm.machine() instanceof MountedDisks disks) {
+            return exportMounted(disks, args);
+        }
         Machine machine = vm.machine();
         closeBlocks();
         for (MemoryTransfer block : vm.blocks()) {

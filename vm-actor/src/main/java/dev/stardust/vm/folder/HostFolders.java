@@ -103,8 +103,8 @@ public final class HostFolders {
         }
     }
 
-    private static void start(Virtiofsd program, Path vm, String tag, FolderMount mount, boolean mapsLayers)
-            throws IOException {
+    /** Returns the directory of a mount, which must exist. Internal: not part of the supported API. */
+    public static Path directory(FolderMount mount) throws IOException {
         Path folder = Path.of(mount.folder());
         if (!Files.isDirectory(folder)) {
             throw new IOException(
@@ -114,6 +114,12 @@ public final class HostFolders {
                             : "the directory " + folder
                                     + " does not exist on the VM's host, or the node cannot access it: create it first");
         }
+        return folder;
+    }
+
+    private static void start(Virtiofsd program, Path vm, String tag, FolderMount mount, boolean mapsLayers)
+            throws IOException {
+        Path folder = directory(mount);
         Path place = Files.createDirectories(vm.resolve(tag));
         Path socket = vm.resolve(tag + SOCKET);
         Files.deleteIfExists(socket);

@@ -6,6 +6,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.device.Nic;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.folder.HostFolders;
 import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.Hardware;
@@ -43,7 +44,7 @@ public final class BootHardware {
     }
 
     static boolean isPossible(ResolvedSpec spec) {
-        return spec.linux() != null && HostSystem.IS_LINUX;
+        return spec.linux() != null && HostSystem.IS_LINUX && !spec.hypervisor().has(Capability.HOST_KERNEL);
     }
 
     private static Hardware of(ResolvedSpec spec) {

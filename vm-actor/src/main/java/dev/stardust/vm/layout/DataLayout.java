@@ -107,6 +107,11 @@ public final class DataLayout {
         return data.resolve("memories");
     }
 
+    /** The programs that run containers. Workers must not be able to change them. */
+    public static Path programs(Path data) {
+        return data.resolve("programs");
+    }
+
     /** One directory per volume. */
     public static Path volumes(Path data) {
         return data.resolve("volumes");

@@ -13,15 +13,17 @@ import java.util.concurrent.TimeUnit;
  * <p>QEMU can pause or exit only when it has no pending request. After {@link #disableRetries}, waiting requests
  * therefore fail with ENOSPC. Because {@code werror} and {@code rerror} are {@code enospc}, QEMU then pauses the guest,
  * keeps the request, and retries it on resume. The request is also part of a saved state.
+ *
+ * <p>Containers use it too. Internal: not part of the supported API.
  */
-final class RetryingDisks {
+public final class RetryingDisks {
     private static final long RETRY_NS = TimeUnit.SECONDS.toNanos(1);
 
     private final SpaceWatch watch;
     private final long retryNs;
     private boolean retrying = true;
 
-    RetryingDisks(SpaceWatch watch) {
+    public RetryingDisks(SpaceWatch watch) {
         this(watch, RETRY_NS);
     }
 
@@ -30,12 +32,12 @@ final class RetryingDisks {
         this.retryNs = retryNs;
     }
 
-    BlockBackend of(BlockBackend disk) {
+    public BlockBackend of(BlockBackend disk) {
         return new RetryingDisk(disk);
     }
 
     /** Fails the waiting requests and disables retries. */
-    synchronized void disableRetries() {
+    public synchronized void disableRetries() {
         retrying = false;
         notifyAll();
     }

@@ -1,5 +1,6 @@
 package dev.stardust.vm.spec;
 
+import dev.stardust.vm.container.ContainerDriver;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.driver.Driver;
 import dev.stardust.vm.kvm.KvmDriver;
@@ -13,7 +14,9 @@ public enum Hypervisor {
     /** Stardust's own VMM on the host's KVM. */
     KVM,
     /** A QEMU process, with whichever accelerator the host has. */
-    QEMU;
+    QEMU,
+    /** No hypervisor: a container on the host's kernel. Users choose it with {@code runtime: container}. */
+    CONTAINER;
 
     /** Returns the name used in output and in deployment files. */
     public String label() {
@@ -25,7 +28,11 @@ public enum Hypervisor {
      * API.
      */
     public Driver driver() {
-        return this == KVM ? KvmDriver.INSTANCE : QemuDriver.INSTANCE;
+        return switch (this) {
+            case KVM -> KvmDriver.INSTANCE;
+            case AUTO, QEMU -> QemuDriver.INSTANCE;
+            case CONTAINER -> ContainerDriver.INSTANCE;
+        };
     }
 
     /** Returns whether the hypervisor is known and has the capability. Internal: not part of the supported API. */

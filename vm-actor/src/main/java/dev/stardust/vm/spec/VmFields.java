@@ -51,7 +51,6 @@ final class VmFields {
             .collect(Collectors.joining("|")));
 
     private static final Pattern CPU = Pattern.compile(String.join("|", CpuTemplate.labels()));
-    private static final Pattern HYPERVISOR = Pattern.compile("auto|kvm|qemu");
     private static final Pattern ISOLATION = Pattern.compile("shared|strict");
 
     private VmFields() {}
@@ -100,8 +99,7 @@ final class VmFields {
                 "a label needs a key of at most 128 characters without spaces or '=', and a single-line"
                         + " value of at most 255 characters");
         String spread = in.flag("spread", false) || rules.apart() ? deployment + "/" + name : spreadOfAll;
-        Hypervisor hypervisor = Hypervisor.valueOf(
-                in.text("hypervisor", "auto", HYPERVISOR, "auto, kvm or qemu").toUpperCase(Locale.ROOT));
+        Hypervisor hypervisor = RuntimeFields.read(in);
         Workload workload = WorkloadFields.read(in);
         requireNoneHidden(in, extras, workload.guest());
         SnapshotPolicy snapshots = SnapshotPolicy.read(in);

@@ -51,6 +51,7 @@ public final class BootKey {
         if (!StartSource.of(spec).isColdBoot()
                 || !HostSystem.IS_LINUX
                 || linux == null
+                || !spec.hypervisor().driver().has(Capability.SAVE_MEMORY)
                 || !FastBoot.CACHED_BOOT_STATE.isOn(spec.boot())
                 || linux.initrd() != null
                 || !(linux.init() == null || linux.init().equals(ImageBoot.AGENT))

@@ -52,8 +52,8 @@ public record HypervisorChoice(KvmSupport kvm, QemuSupport qemu) {
      */
     public String describe(ResolvedSpec spec) {
         try {
-            return choose(spec) == Hypervisor.KVM
-                    ? "kvm"
+            return choose(spec) != Hypervisor.QEMU
+                    ? choose(spec).label()
                     : "qemu/" + qemu.accelerator().name().toLowerCase(Locale.ROOT);
         } catch (IllegalStateException e) {
             return "";

@@ -1,13 +1,18 @@
 package dev.stardust.vm.start;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.container.host.ContainerLauncher;
+import dev.stardust.vm.container.host.ContainerPlan;
 import dev.stardust.vm.device.DeviceKind;
 import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.device.DeviceSite;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.driver.DaxWindow;
 import dev.stardust.vm.driver.Driver;
 import dev.stardust.vm.folder.HostFolders;
@@ -15,6 +20,7 @@ import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.persistence.PersistentDevice;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Hardware;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.worker.CreateMachine;
 import dev.stardust.vm.worker.Devices;
 import dev.stardust.vm.worker.DiskFiles;
@@ -48,6 +54,7 @@ public final class MachineRequests {
     private final HostFolders folders = new HostFolders();
     private final HypervisorChoice hypervisors;
     private final Workers workers;
+    private final ContainerLauncher containers;
 
     /** The length of each VM's serial log when this node process last started the VM. */
     private final Map<String, Long> logBegins = new ConcurrentHashMap<>();
@@ -78,6 +85,7 @@ public final class MachineRequests {
         this.networks = networks;
         this.hypervisors = hypervisors;
         this.workers = workers;
+        this.containers = new ContainerLauncher(data);
     }
 
     CreateMachine prepare(PlacedVm vm, StartSource source, Loading loading) throws IOException {
@@ -96,13 +104,13 @@ public final class MachineRequests {
         for (int index : spec.attachedNetworks()) {
             networks.attach(spec, index, driver);
         }
+        if (driver.has(Capability.HOST_KERNEL)) {
+            return request(vm, null, null, disks.prepare(spec, folder), null, devices(spec), "");
+        }
         folders.serve(folder, spec.extras().folders());
         try {
             Devices devices = devices(spec);
-            String address = spec.attachedNetworks().stream()
-                    .findFirst()
-                    .map(index -> networks.address(spec, index, driver))
-                    .orElse(null);
+            String address = firstAddress(spec);
             return request(
                     vm,
                     source.isColdBoot() ? bootFiles.prepare(spec, folder, address) : null,
@@ -115,6 +123,31 @@ public final class MachineRequests {
             folders.stop(folder);
             throw e;
         }
+    }
+
+    private String firstAddress(ResolvedSpec spec) {
+        return spec.attachedNetworks().stream()
+                .findFirst()
+                .map(index ->
+                        networks.address(spec, index, hypervisors.choose(spec).driver()))
+                .orElse(null);
+    }
+
+    /** Like {@link #prepare}, and also writes the files of the container's layers. */
+    ContainerPlan prepareContainer(PlacedVm vm, StartSource source) throws IOException {
+        ContainerRules.requireValid(vm.spec());
+        CreateMachine machine = prepare(vm, source, Loading.COMPLETE);
+        ChunkId root = ChunkId.ofHex(vm.spec().disks().get(0).manifest());
+        return new ContainerPlan(
+                vm.spec(),
+                machine,
+                disks.layerFiles().prepare(root, machine.folder()),
+                disks.layerFiles().parts(root).sizeBytes(),
+                firstAddress(vm.spec()));
+    }
+
+    public ContainerLauncher containers() {
+        return containers;
     }
 
     /** Describes the hardware of a VM whose files and networks exist, without changing them. */
@@ -141,7 +174,8 @@ public final class MachineRequests {
                 tag,
                 persistentBlock(spec),
                 hardware == null ? null : hardware.layout(),
-                window);
+                window,
+                spec.hypervisor() == Hypervisor.CONTAINER);
     }
 
     private PersistentBlock persistentBlock(ResolvedSpec spec) {
@@ -226,7 +260,8 @@ public final class MachineRequests {
 
     private static boolean isAlone(Devices devices, ResolvedSpec spec) {
         boolean ownFiles = !spec.extras().volumes().isEmpty() || spec.extras().persistentMemory() != null;
-        return spec.strict() || devices.connects() || ownFiles;
+        // The shim of a container makes the connections, not its worker.
+        return spec.strict() || (devices.connects() && !spec.hypervisor().has(Capability.HOST_KERNEL)) || ownFiles;
     }
 
     /** Returns whether the machine must not share its worker process with other VMs. */
@@ -253,6 +288,7 @@ public final class MachineRequests {
         bootFiles.release(vm);
         windows.release(vm);
         logBegins.remove(vm);
+        containers.forget(vm);
         FileTree.delete(persistentMemories.resolve(vm));
     }
 

@@ -7,8 +7,10 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SavedState;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.catalog.StartSource.Restore;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.persistence.save.RejectedSaveException;
 import dev.stardust.vm.start.MachineRequests.Loading;
+import dev.stardust.vm.worker.CreateMachine;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
@@ -107,16 +109,26 @@ public final class MachineStarter implements AutoCloseable {
         });
     }
 
+    private CompletionStage<RemoteMachine> startInWorker(PlacedVm vm, CreateMachine create) {
+        return workers.start(
+                create,
+                MachineRequests.needsOwnWorker(create, vm.spec()),
+                vm.permit().get());
+    }
+
     private CompletionStage<RemoteMachine> createAndRun(PlacedVm vm, StartSource source) {
+        if (vm.spec().hypervisor().has(Capability.HOST_KERNEL)) {
+            return blocking.get(() -> requests.prepareContainer(vm, source))
+                    .thenCompose(plan -> startInWorker(vm, plan.machine())
+                            .thenCompose(machine -> destroyOnFailure(machine, blocking.run(() -> requests.containers()
+                                    .launch(plan)))));
+        }
         if (vm.fillMemory() != null) {
             return createWaiting(vm, source, Loading.COMPLETE)
                     .thenCompose(machine -> destroyOnFailure(machine, machine.resume()));
         }
         return blocking.get(() -> requests.prepare(vm, source, Loading.COMPLETE))
-                .thenCompose(create -> workers.start(
-                        create,
-                        MachineRequests.needsOwnWorker(create, vm.spec()),
-                        vm.permit().get()));
+                .thenCompose(create -> startInWorker(vm, create));
     }
 
     /** Tries a spare guest, then lazily loaded memory, then complete memory. */

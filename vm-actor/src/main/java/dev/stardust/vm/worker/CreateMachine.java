@@ -31,6 +31,7 @@ import java.util.stream.IntStream;
  * @param layout its hotplug state, or null. {@code memoryMib} and {@code cpus} are the values at boot, and a disk
  *     without a slot is opened but not attached
  * @param window its DAX window, or null
+ * @param container whether the machine is a container, whose shim the node starts
  */
 public record CreateMachine(
         String vm,
@@ -46,7 +47,8 @@ public record CreateMachine(
         String tag,
         @JsonInclude(JsonInclude.Include.NON_NULL) PersistentBlock persistent,
         @JsonInclude(JsonInclude.Include.NON_NULL) MachineLayout layout,
-        @JsonInclude(JsonInclude.Include.NON_NULL) DaxWindow window) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) DaxWindow window,
+        @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean container) {
     /** The name of the console socket, in the same directory as the serial log. */
     public static final String CONSOLE = "console.sock";
 
@@ -83,7 +85,22 @@ public record CreateMachine(
             String tag,
             PersistentBlock persistent,
             MachineLayout layout) {
-        this(vm, epoch, memoryMib, cpus, boot, base, serialLog, disks, devices, qemu, tag, persistent, layout, null);
+        this(
+                vm,
+                epoch,
+                memoryMib,
+                cpus,
+                boot,
+                base,
+                serialLog,
+                disks,
+                devices,
+                qemu,
+                tag,
+                persistent,
+                layout,
+                null,
+                false);
     }
 
     /** Creates a request with fixed hardware. */
@@ -150,7 +167,8 @@ public record CreateMachine(
                 tag,
                 persistent,
                 layout,
-                window);
+                window,
+                container);
     }
 
     static String checkedTag(String tag) {
@@ -178,6 +196,9 @@ public record CreateMachine(
 
     /** Returns the hypervisor that runs the machine. */
     public Hypervisor hypervisor() {
+        if (container) {
+            return Hypervisor.CONTAINER;
+        }
         return qemu == null ? Hypervisor.KVM : Hypervisor.QEMU;
     }
 
@@ -210,7 +231,8 @@ public record CreateMachine(
                 tag,
                 persistent,
                 newLayout,
-                window);
+                window,
+                container);
     }
 
     /** Whether the base or the DAX window is loaded lazily, which requires a dedicated worker. */

@@ -75,7 +75,13 @@ public final class WorkerRuntime {
                     disks,
                     System.getProperty(CONFINED) != null,
                     HostSystem.IS_LINUX ? WorkerRuntime::confineWith : child -> OrphanedQemus.note(workerDir, child));
-            Map<Hypervisor, MachineFactory> factories = Map.of(Hypervisor.KVM, kvm, Hypervisor.QEMU, qemu);
+            Map<Hypervisor, MachineFactory> factories = Map.of(
+                    Hypervisor.KVM,
+                    kvm,
+                    Hypervisor.QEMU,
+                    qemu,
+                    Hypervisor.CONTAINER,
+                    new ContainerMachineFactory(disks));
             run(workerDir, extensions, (spec, listener, events) -> factories
                     .get(spec.hypervisor())
                     .create(spec, listener, events));

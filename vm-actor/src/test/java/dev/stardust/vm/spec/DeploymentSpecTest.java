@@ -265,7 +265,7 @@ class DeploymentSpecTest {
                         "d.yaml:10:5: vms[1].zzz: unknown field; valid fields are name, count, image, base, memory,"
                                 + " cpus, cpu,"
                                 + " kernel, initrd, args, fastBoot, cmdline, boot, isoEntry, modules, diskSize, disks, networks, rng, vsock, balloon, cd, console, volumes, persistentMemory, secureBoot, dedup, sockets, maxCpus, maxMemory, restart, restartFrom, rebalance, priority, idleTimeout, placement, gc,"
-                                + " isolation, labels, spread, hypervisor, command, env, workdir, user, secrets, tty, stdin, health,"
+                                + " isolation, labels, spread, hypervisor, runtime, command, env, workdir, user, secrets, tty, stdin, health,"
                                 + " hostname, hosts, dns, tmpfs, readOnly, stopSignal, stopTimeoutS, snapshots",
                         "d.yaml:11:1: replicas: unknown field; valid fields are name, vms, spread, update"),
                 errors("d.yaml", text));
@@ -357,6 +357,19 @@ class DeploymentSpecTest {
     @Property(tries = 2000, seed = "1")
     void aDamagedFileGivesASpecOrASpecException(@ForAll("damaged") String text) {
         parse("f.yaml", text);
+    }
+
+    @Test
+    void containerRejectsTheFieldsOfVms() {
+        String file = "name: a\nvms: [{name: a, image: box, runtime: container%s}]";
+        assertEquals(
+                Hypervisor.CONTAINER,
+                DeploymentSpec.parse("f", file.formatted("")).vms().get(0).hypervisor());
+        for (String field : List.of("hypervisor: qemu", "balloon: true", "maxCpus: 4", "args: quiet")) {
+            SpecException refused =
+                    assertThrows(SpecException.class, () -> DeploymentSpec.parse("f", file.formatted(", " + field)));
+            assertTrue(refused.getMessage().contains("container"), refused.getMessage());
+        }
     }
 
     @Provide

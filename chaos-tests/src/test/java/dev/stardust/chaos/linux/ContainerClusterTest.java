@@ -1,0 +1,64 @@
+package dev.stardust.chaos.linux;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chaos.Operator;
+import dev.stardust.ops.demo.LocalCluster;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Moves containers between hosts. */
+@Tag("soak")
+@Timeout(600)
+class ContainerClusterTest {
+    /** Starts a node that sees no memory controller. */
+    private static final String[] WITHOUT_MEMORY_CGROUP = {
+        "unshare",
+        "--mount",
+        "sh",
+        "-c",
+        "umount /sys/fs/cgroup/memory || mount --bind /dev/null /sys/fs/cgroup/cgroup.subtree_control; exec \"$@\"",
+        "sh"
+    };
+
+    @Test
+    void drainAndFailoverRestartContainersOnHostsThatCanRunThem() throws Exception {
+        try (ContainerHosts hosts = new ContainerHosts()) {
+            Operator user = hosts.add("setpriv", "--bounding-set=-sys_admin")
+                    .add(WITHOUT_MEMORY_CGROUP)
+                    .add()
+                    .start();
+            String run = "run --runtime container ";
+            assertTrue(user.type(run + "--host node-1 box true").err().contains("node-1 cannot run containers"));
+            assertTrue(user.type(run + "--rm --host node-2 box true")
+                    .ok()
+                    .err()
+                    .contains("cannot enforce the container's limits on memory"));
+
+            user.out(run + "-d --name plain --host node-2 -p 8080:80 -v local:/data box busybox httpd -f -h /etc");
+            user.shell("plain", "echo kept | busybox tee /file /data/file");
+            assertTrue(user.type("migrate plain --to node-3").err().contains("is a container"));
+            user.out("drain node-2 --watch");
+            user.await("/vms/plain", "ready", "true");
+            assertEquals("node-3", user.of("plain", "host"));
+            assertEquals("kept\nkept\n", user.shell("plain", "cat /file /data/file"));
+            ContainersTest.awaitPage(user.nodes().member("node-3").address());
+
+            user.out(run + "-d --name safe --restart always -v copied:/data:replicated box sleep 999");
+            user.shell("safe", "echo flushed >/data/file; busybox sync /data/file");
+            user.out("node ready node-2");
+            user.awaitFailoverReady("safe");
+            List<ProcessHandle> first = hosts.processes("node-3", "safe");
+            // Only the worker's dead-man timer can stop the container now.
+            LocalCluster.killNode(user.nodes().member("node-3"));
+            user.await("/vms/safe", "host", "node-2");
+            user.await("/vms/safe", "ready", "true");
+            assertTrue(first.stream()
+                    .noneMatch(process -> process.info().command().orElse("").endsWith("busybox")));
+            assertEquals("flushed\n", user.shell("safe", "cat /data/file"));
+        }
+    }
+}

@@ -1,0 +1,108 @@
+package dev.stardust.chaos.linux;
+
+import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
+import dev.stardust.chaos.Operator;
+import dev.stardust.chaos.everyday.Shell;
+import dev.stardust.chaos.net.Network;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.launch.Installation;
+import dev.stardust.ops.member.HostProbes;
+import dev.stardust.vm.network.PidFile;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/** Nodes in network namespaces, which keep the bridges and firewall rules of containers away from this machine. */
+final class ContainerHosts implements AutoCloseable {
+    private final Network network = Network.create("sdct", "10.216.0.");
+    private final LocalCluster nodes = new LocalCluster(
+            Files.createTempDirectory("stardust-ct-"),
+            List.of("--memory-mib", "4096", "--hypervisor", "qemu", "--registry", "127.0.0.1:1"));
+    private Shell shell;
+
+    ContainerHosts() throws IOException {}
+
+    /** Adds a node whose command line starts with {@code prefix}. */
+    ContainerHosts add(String... prefix) {
+        String name = "node-" + (nodes.members().size() + 1);
+        Network.Namespace host = network.add(name);
+        nodes.add(
+                name,
+                host.address(),
+                LocalCluster.freePortBase(1),
+                command -> host.wrap(
+                        Stream.concat(Stream.of(prefix), command.stream()).toList()));
+        return this;
+    }
+
+    /** Forms the cluster and imports the image "box". The cluster has no guest kernel. */
+    Operator start() throws Exception {
+        nodes.form(Operator.LIMIT_MS);
+        Operator user = new Operator(nodes, nodes.member("node-1"));
+        shell = Shell.of(
+                files(),
+                List.of(
+                        "env",
+                        "STARDUST_RESIDENT=off",
+                        Installation.home().resolve("stardust").toAbsolutePath().toString()),
+                Cli.of(nodes, user.at()).environment());
+        user.out("load -i " + files().resolve("box.tar"));
+        return user;
+    }
+
+    Path files() {
+        return nodes.folder().resolve("files");
+    }
+
+    Shell shell() {
+        return shell;
+    }
+
+    /** Returns a container's shim, followed by all its descendants. */
+    List<ProcessHandle> processes(String host, String container) {
+        String directory = nodes.member(host).vmFolder(container) + " ";
+        Predicate<ProcessHandle> isShim =
+                process -> process.info().commandLine().orElse("").contains("stardust-shim " + directory);
+        ProcessHandle shim = ProcessHandle.allProcesses()
+                .filter(isShim)
+                .filter(process -> process.parent().filter(isShim).isEmpty())
+                .findFirst()
+                .orElseThrow();
+        return Stream.concat(Stream.of(shim), shim.descendants()).toList();
+    }
+
+    /** Waits until these processes have exited. Orphans may stay zombies for a while. */
+    static void awaitExit(List<ProcessHandle> processes) {
+        LocalCluster.await("the container's processes have exited", Operator.LIMIT_MS, () -> processes.stream()
+                .allMatch(process -> process.info().command().isEmpty()));
+    }
+
+    /** Waits until no loop device has a file of these nodes, and no cgroup belongs to that container. */
+    void awaitReleased(String container) {
+        String script = "grep -ls " + nodes.folder()
+                + " /sys/block/loop*/loop/backing_file; find /sys/fs/cgroup -name 'stardust-*-" + container
+                + ".*' 2>/dev/null; true";
+        LocalCluster.await("the loop devices and cgroups are gone", Operator.LIMIT_MS, () -> External.run(
+                        60, List.of("sh", "-c", script))
+                .isBlank());
+    }
+
+    @Override
+    public void close() throws IOException {
+        try (network) {
+            nodes.close();
+            for (Member member : nodes.members()) {
+                Path dhcp = Path.of("/run/stardust-" + HostProbes.bridge(member.portBase()));
+                PidFile.process(dhcp.resolve("pid"), "--pid-file=" + dhcp.resolve("pid"))
+                        .ifPresent(PidFile::end);
+                LocalCluster.deleteTree(dhcp);
+            }
+            LocalCluster.deleteTree(nodes.folder());
+        }
+    }
+}

@@ -1,0 +1,241 @@
+package dev.stardust.chaos.linux;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.Operator;
+import dev.stardust.chaos.everyday.Expected;
+import dev.stardust.chaos.everyday.Row;
+import dev.stardust.ops.demo.LocalCluster;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Runs real containers on one node. */
+@Timeout(600)
+class ContainersTest {
+    private static final String RUN = "run --runtime container ";
+
+    private static ContainerHosts hosts;
+    private static Operator user;
+
+    @BeforeAll
+    static void start() throws Exception {
+        hosts = new ContainerHosts();
+        user = hosts.add().start();
+    }
+
+    @AfterEach
+    void removeContainers() {
+        user.get("/vms").forEach(vm -> user.nodes()
+                .client(user.at())
+                .delete("/vms/" + vm.path("name").asText() + "?force=true"));
+    }
+
+    @AfterAll
+    static void stop() throws IOException {
+        hosts.close();
+    }
+
+    private static void assertRefused(String reason, Cli.Answer answer) {
+        assertNotEquals(0, answer.code(), answer::toString);
+        assertTrue(answer.err().contains(reason), answer::toString);
+    }
+
+    /** Waits until the container's web server returns its /etc/passwd on the published port 8080. */
+    static void awaitPage(String address) {
+        LocalCluster.await("the published port serves the page", Operator.LIMIT_MS, () -> {
+            try (Socket socket = new Socket(address, 8080)) {
+                socket.setSoTimeout(10_000);
+                socket.getOutputStream().write("GET /passwd HTTP/1.0\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+                return new String(socket.getInputStream().readAllBytes(), StandardCharsets.US_ASCII)
+                        .contains("ann:x:1000");
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        });
+    }
+
+    @Test
+    void containerIsIsolatedServesItsPortAndKeepsItsVolume() throws Exception {
+        user.out(RUN + "-d --name site -m 64MiB -p 8080:80 -v kept:/data box busybox httpd -f -h /etc");
+        awaitPage(user.at().address());
+        assertEquals(
+                System.getProperty("os.version") + "\nshifted\neth0\nlo\n137\n",
+                user.shell(
+                        "site",
+                        """
+        uname -r; echo saved >/data/file
+        read inside outside count </proc/self/uid_map; test $outside -gt 65535 && echo shifted
+        ls /sys/class/net
+        busybox dd if=/dev/zero of=/dev/null bs=100M count=1; echo $?
+        """));
+        assertRefused("is a container", user.type("snapshot create site --type memory"));
+        List<ProcessHandle> processes = hosts.processes("node-1", "site");
+        assertTrue(processes.stream()
+                .anyMatch(each -> each.info().command().orElse("").endsWith("/systemd-nspawn")));
+        removeContainers();
+        ContainerHosts.awaitExit(processes);
+        assertEquals("saved\n", user.out(RUN + "--rm --net none -v kept:/data:ro box cat /data/file"));
+        hosts.awaitReleased("site");
+    }
+
+    @Test
+    @Tag("soak")
+    void everydayCommandsGiveTheResultsOfVms() throws Exception {
+        user.out("rmi box");
+        for (String volume : user.out("volume ls -q").lines().toList()) {
+            user.out("volume rm " + volume);
+        }
+        List<String> wrong = new ArrayList<>();
+        for (Row row : Row.all()) {
+            // Only a VM's log has messages of a kernel.
+            Expected expected = row.ours().out().contains("Power down") ? row.podmans() : row.ours();
+            expected.wrong(hosts.shell().type(expected.type().replace("$it run ", "$it " + RUN)))
+                    .ifPresent(wrong::add);
+        }
+        assertEquals("", String.join("\n", wrong));
+    }
+
+    @Test
+    @Tag("soak")
+    void disksAreSavedRestoredClonedAndCommitted() throws Exception {
+        user.out(RUN + "-d --name db --disk-size 1GiB -v rows:/data box sleep 999");
+        user.shell("db", "echo one | busybox tee /file /data/file; busybox chown ann /file; rm /bin/tar");
+        user.out("snapshot create db --name first");
+        user.out("volume clone rows copy");
+        user.out("commit db changed");
+        user.shell("db", "echo two | busybox tee /file /data/file");
+        user.out("clone db --name twin");
+        assertEquals("two\ntwo\ntwin\n", user.shell("twin", "cat /file /data/file; hostname"));
+        user.out("snapshot restore db first");
+        assertEquals("one\none\n", user.shell("db", "cat /file /data/file"));
+        user.out(RUN + "-d --name next -v copy:/data:ro changed sleep 999");
+        assertEquals(
+                "one\none\nann\n",
+                user.shell("next", "cat /file /data/file; busybox stat -c %U /file; test ! -e /bin/tar"));
+
+        assertRefused("fixed while it runs", user.type("update db --memory 128MiB"));
+        user.out("stop db");
+        user.out("update db --memory 128MiB --disk-size 3GiB");
+        user.out("start db");
+        assertEquals("one\n", user.shell("db", "cat /file; test $(busybox stat -f -c %b /) -gt 600000"));
+    }
+
+    @Test
+    @Tag("soak")
+    void hostMountsOnlyWhatItTrusts() throws Exception {
+        Path files = hosts.files();
+        user.out(RUN + "-d --name own -v own:/data box sleep 999");
+        user.shell("own", "echo packed >/file");
+        user.out("volume export own " + files + "/own.raw");
+        user.out("volume import raw " + files + "/own.raw");
+        assertRefused("must not mount volume raw", user.type(RUN + "-v raw:/data box true"));
+        user.out("volume snapshot raw --name foreign");
+        user.out("volume clone raw@foreign raw-copy");
+        assertRefused("must not mount volume raw-copy", user.type(RUN + "-v raw-copy:/data box true"));
+        assertRefused("container own uses it", user.type("volume reset own raw@foreign --forget"));
+        Files.writeString(Files.createDirectory(files.resolve("tree")).resolve("file"), "imported");
+        user.out("volume import tree " + files + "/tree");
+        assertEquals("imported", user.out(RUN + "--rm -v tree:/data box cat /data/file"));
+
+        user.out("bundle keygen " + files + "/key");
+        user.out("pack own -o " + files + "/own.smolmachine --sign " + files + "/key");
+        user.out("image push box " + files + "/site --sign " + files + "/key");
+        String pull = "image pull --name published " + files + "/site/box";
+        user.out(pull);
+        assertRefused("trusted key", user.type(RUN + "published true"));
+        assertRefused("trusted key", user.type("run --name unpacked " + files + "/own.smolmachine"));
+        Files.copy(files.resolve("key.pub"), user.at().data().resolve("trusted-signers"));
+        user.out(pull);
+        user.out(RUN + "--rm published true");
+        user.out("run --name unpacked " + files + "/own.smolmachine");
+        assertEquals("packed\n", user.shell("unpacked", "cat /file"));
+    }
+
+    @Test
+    @Tag("soak")
+    void hostDirectoriesLimitsAndPauseWork() throws Exception {
+        Path shared = Files.createDirectory(hosts.files().resolve("shared"));
+        user.out(RUN + "-d --name busy --cpus 1 -v " + shared + ":/rw -v " + shared + ":/ro:ro box sleep 999");
+        user.shell("busy", "echo out >/rw/file && test -e /ro/file && ! touch /ro/other");
+        assertEquals(0, Files.getAttribute(shared.resolve("file"), "unix:uid"));
+        String cgroups = "cat $(find /sys/fs/cgroup -regex '.*/stardust-[^/]*-busy[.][^/]*/%s')";
+        assertTrue(hosts.shell()
+                .type(cgroups.formatted("cpu.\\(max\\|cfs_quota_us\\)"))
+                .out()
+                .startsWith("100000"));
+        user.out("pause busy");
+        assertEquals(
+                "1\n", hosts.shell().type(cgroups.formatted("cgroup.freeze")).out());
+        user.out("snapshot create busy");
+        user.out("unpause busy");
+        assertEquals("out\n", user.shell("busy", "cat /ro/file"));
+        assertRefused("cannot", user.type("sleep busy"));
+        var stats = user.type("stats --no-stream -o json busy").json().get(0);
+        assertEquals(256 << 20, stats.path("memoryTotalBytes").asLong());
+        for (String figure : List.of("privateBytes", "memoryUsedBytes", "diskWrittenBytes")) {
+            assertTrue(stats.path(figure).asLong() > 0, stats::toString);
+        }
+        user.out("pause busy");
+        removeContainers();
+        hosts.awaitReleased("busy");
+    }
+
+    @Test
+    @Tag("soak")
+    void containerOutlivesItsNodeAndRestartsAfterFailures() throws Exception {
+        user.with(
+                        "deploy",
+                        """
+        name: app
+        vms:
+          - name: app
+            image: box
+            runtime: container
+            command: [sh, -c, "touch /run/well; echo started >>/starts; busybox sync /starts; sleep 999"]
+            restart: always
+            restartFrom: host
+            health: {command: [test, -e, /run/well], intervalS: 1, retries: 3}
+        """)
+                .ok();
+        user.await("/vms/app", "health", "healthy");
+        LocalCluster.killNode(user.at());
+        user.nodes().start(user.at());
+        user.await("/vms/app", "ready", "true");
+        assertEquals("started\n", user.shell("app", "cat /starts; rm /run/well"));
+        awaitRestart(1);
+        for (int restarts : List.of(2, 3)) {
+            user.shell(
+                    "app",
+                    "(while :; do busybox dd if=/dev/zero of=/load bs=1M count=8 conv=fsync; done) >/dev/null 2>&1 &");
+            List<ProcessHandle> processes = hosts.processes("node-1", "app");
+            ProcessHandle worker = ProcessHandle.of(Long.parseLong(user.of("app", "workerPid")))
+                    .orElseThrow();
+            (restarts == 2 ? worker : processes.get(0)).destroyForcibly();
+            ContainerHosts.awaitExit(processes);
+            awaitRestart(restarts);
+        }
+        removeContainers();
+        hosts.awaitReleased("app");
+    }
+
+    private static void awaitRestart(int count) throws Exception {
+        user.await("/vms/app", "restarts", Integer.toString(count));
+        user.await("/vms/app", "health", "healthy");
+        assertEquals("started\n".repeat(count + 1), user.shell("app", "cat /starts"));
+    }
+}

@@ -1,0 +1,114 @@
+package dev.stardust.scheduler.actor;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.ImageBoot;
+import dev.stardust.vm.catalog.ImageEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.StoredFile;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.DeploymentSpec;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** A host's kernel must never get a disk that a VM could write. */
+class ContainerPlanTest {
+    private static final ImageBoot LAYERS =
+            new ImageBoot(null, null, ImageBoot.WHOLE_DISK, ImageBoot.LAYERS, ImageBoot.AGENT, "", null);
+    private static final String CONTAINER =
+            "{name: box, image: built, runtime: container, volumes: [{name: data, path: /data}]}";
+    private static final String VM = "{name: vm, image: disk, volumes: [{name: data, path: /data}]}";
+
+    private RegistryState state = RegistryState.EMPTY;
+    private long index;
+
+    ContainerPlanTest() {
+        StoredFile file = new StoredFile("00", 1, "00");
+        ImageBoot own =
+                new ImageBoot(null, new ImageBoot.Own("6", file, file), "/dev/vda1", "ext4", "/sbin/init", "", null);
+        apply(List.of(
+                Kind.HOSTS.put(
+                        "a",
+                        new HostEntry(
+                                "a",
+                                HostAddress.ofPortBase("127.0.0.1", 7700),
+                                4096,
+                                2,
+                                null,
+                                true,
+                                2,
+                                true,
+                                HostEntry.LEVEL)),
+                Kind.ALIVE.put("a", "boot"),
+                Kind.IMAGES.put("built", new ImageEntry("01", 1 << 20, "", LAYERS, null, "02", null)),
+                Kind.IMAGES.put("uploaded", new ImageEntry("03", 1 << 20, "", LAYERS)),
+                Kind.IMAGES.put("disk", new ImageEntry("04", 1 << 20, "", own))));
+    }
+
+    private void apply(List<Op> ops) {
+        index++;
+        state = state.apply(1, index, new Txn("txn-" + index, List.of(), ops)).state();
+    }
+
+    private void deploy(String vms) {
+        Picture picture = Picture.of(state);
+        List<VmEntry> wanted = DeploymentSpec.parse("f", "name: app\nvms: [" + vms + "]").vms().stream()
+                .map(vm -> VmEntry.of(vm, ResolvedSpec.of(vm, picture, (manifest, bytes) -> manifest), "app", ""))
+                .toList();
+        DeploymentPlan plan = DeploymentPlan.of(picture, "app", wanted, DeployOptions.CAREFUL);
+        apply(plan.change(plan.rollout("id")).then());
+    }
+
+    private void remove(String vm) {
+        apply(List.of(Kind.VMS.delete(vm), Kind.PLACEMENTS.delete(vm)));
+    }
+
+    private void assertRefused(String reason, String vms) {
+        String message = assertThrows(ClusterException.class, () -> deploy(vms)).getMessage();
+        assertTrue(message.contains(reason), message);
+    }
+
+    @Test
+    void onlyImagesThatTheClusterBuiltRun() {
+        assertRefused("trusted key", CONTAINER.replace("built", "uploaded"));
+        assertRefused("without layers", CONTAINER.replace("built", "disk"));
+    }
+
+    @Test
+    void volumeIsLostToContainersOnceAVmCanWriteIt() {
+        deploy(CONTAINER);
+        assertRefused("container box uses it", VM);
+        remove("box");
+        deploy(VM);
+        remove("vm");
+        assertRefused("must not mount volume data", CONTAINER);
+    }
+
+    @Test
+    void vmMayReadTheVolumeOfAContainer() {
+        deploy(CONTAINER);
+        deploy(VM.replace("/data", "/data, readOnly: true"));
+        assertEquals(true, Picture.of(state).volumes().get("data").mountable());
+    }
+
+    @Test
+    void vmNeverBecomesAContainer() {
+        deploy("{name: box, image: disk}");
+        assertRefused("runtime is fixed", CONTAINER);
+        ResolvedSpec saved = Picture.of(state).vms().get("box").spec();
+        remove("box");
+        deploy(CONTAINER);
+        VmEntry container = Picture.of(state).vms().get("box");
+        assertThrows(ClusterException.class, () -> container.back(saved, "box-1"));
+    }
+}

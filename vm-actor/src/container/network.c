@@ -1,0 +1,111 @@
+/* Connects a container to the tap or the passt socket that the node has prepared, as it does for a VM. */
+#include "shim.h"
+
+#include <endian.h>
+#include <net/if.h>
+#include <linux/if_tun.h>
+#include <netinet/ether.h>
+#include <pthread.h>
+#include <sched.h>
+#include <signal.h>
+#include <sys/ioctl.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+
+enum { FRAME_BYTES = 68 << 10, BUSY_MS = 5000 };
+
+/* One direction. On passt's socket each frame follows its length. */
+struct relay {
+    int from, to;
+    bool from_passt, to_passt;
+};
+
+static void *relay_frames(void *argument) {
+    const struct relay *relay = argument;
+    struct {
+        uint32_t length;
+        char bytes[FRAME_BYTES];
+    } frame;
+    while (true) {
+        ssize_t length = -1;
+        if (!relay->from_passt) {
+            length = read(relay->from, frame.bytes, FRAME_BYTES);
+        } else if (read_all(relay->from, &frame.length, sizeof frame.length) && be32toh(frame.length) <= FRAME_BYTES &&
+                   read_all(relay->from, frame.bytes, be32toh(frame.length))) {
+            length = be32toh(frame.length);
+        }
+        if (length < 0 && (relay->from_passt || errno != EINVAL)) { /* A tap drops a malformed frame with EINVAL. */
+            _exit(0);
+        }
+        frame.length = htobe32(length);
+        /* A frame that cannot be delivered is dropped, for example while the interface is down. */
+        if (length > 0 && relay->to_passt) {
+            write_all(relay->to, &frame, sizeof frame.length + length);
+        } else if (length > 0) {
+            write_all(relay->to, frame.bytes, length);
+        }
+    }
+    return NULL;
+}
+
+static struct ifreq request_for(const char *name) {
+    struct ifreq request = {0};
+    strncpy(request.ifr_name, name, IFNAMSIZ - 1);
+    return request;
+}
+
+static int open_tap(const char *name, bool offloads) {
+    struct ifreq request = request_for(name);
+    request.ifr_flags = IFF_TAP | IFF_NO_PI | (offloads ? IFF_VNET_HDR : 0);
+    int tap = must(open("/dev/net/tun", O_RDWR | O_CLOEXEC), "open /dev/net/tun");
+    /* The relay of the container's previous run may still be exiting. */
+    for (int ms = 0; ioctl(tap, TUNSETIFF, &request) < 0; ms++) {
+        must(errno == EBUSY && ms < BUSY_MS ? 0 : -1, "open the tap %s", name);
+        usleep(1000);
+    }
+    must(ioctl(tap, TUNSETOFFLOAD, offloads ? TUN_F_CSUM | TUN_F_TSO4 | TUN_F_TSO6 : 0), "set the offloads of %s", name);
+    return tap;
+}
+
+static int create_interface(const struct interface *interface, const char *name) {
+    int tap = open_tap(name, !interface->passt);
+    int control = must(socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0), "create a socket");
+    struct ifreq request = request_for(name);
+    request.ifr_hwaddr.sa_family = ARPHRD_ETHER;
+    ether_aton_r(interface->mac, (struct ether_addr *)request.ifr_hwaddr.sa_data);
+    must(ioctl(control, SIOCSIFHWADDR, &request), "set the MAC address of %s", name);
+    request.ifr_mtu = interface->mtu;
+    must(ioctl(control, SIOCSIFMTU, &request), "set the MTU of %s", name);
+    close(control);
+    return tap;
+}
+
+static int namespace_of(pid_t pid) {
+    return must(open(text("/proc/%d/ns/net", pid), O_RDONLY | O_CLOEXEC), "open a network namespace");
+}
+
+static void enter(int namespace) {
+    must(setns(namespace, CLONE_NEWNET), "enter a network namespace");
+    close(namespace);
+}
+
+void network_connect(const struct interface *interface, int index, pid_t init) {
+    pid_t shim = getpid();
+    int outer = interface->passt ? connect_to(interface->backend) : open_tap(interface->backend, true);
+    int host = namespace_of(shim);
+    enter(namespace_of(init));
+    int inner = create_interface(interface, text("eth%d", index));
+    if (must(fork(), "start a network relay") == 0) {
+        struct relay in = {outer, inner, interface->passt, false}, out = {inner, outer, false, interface->passt};
+        pthread_t thread;
+        become_helper("stardust-net", inner, outer);
+        prctl(PR_SET_PDEATHSIG, SIGKILL);
+        if (getppid() == shim && pthread_create(&thread, NULL, relay_frames, &in) == 0) {
+            relay_frames(&out);
+        }
+        _exit(1);
+    }
+    enter(host);
+    close(inner);
+    close(outer);
+}

@@ -1,0 +1,113 @@
+/*
+ * The container shim: one privileged process per container. It mounts the container's disks, runs systemd-nspawn, and
+ * kills the container when its worker disconnects. docs/internals/containers.md describes the processes and protocols.
+ */
+#ifndef STARDUST_SHIM_H
+#define STARDUST_SHIM_H
+
+#define _GNU_SOURCE
+#include <errno.h>
+#include <fcntl.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { MAX_ITEMS = 128, USER_IDS = 65536 };
+
+/* The tree that systemd-nspawn starts in. The image is only a directory in it, so no privileged code follows its links. */
+#define SKELETON "/run/skeleton"
+
+struct traffic {
+    _Atomic uint64_t read_bytes, written_bytes;
+};
+
+struct disk {
+    const char *serial;
+    uint64_t offset; /* of the ext4 file system */
+    bool read_only;
+    pid_t server;
+    struct traffic *traffic; /* shared with the server */
+    int loop;
+    int root; /* the mounted file system */
+};
+
+struct directory {
+    const char *tag, *path;
+    bool read_only;
+};
+
+struct interface {
+    bool passt;
+    const char *backend; /* the name of a tap, or the path of a passt socket */
+    const char *mac;
+    int mtu;
+};
+
+struct container {
+    const char *sockets, *agent, *resize2fs;
+    const char *layers[MAX_ITEMS]; /* topmost first */
+    const char *cgroups[MAX_ITEMS];
+    struct disk disks[MAX_ITEMS]; /* the root disk first */
+    struct directory directories[MAX_ITEMS];
+    struct interface interfaces[MAX_ITEMS];
+    int layer_count, cgroup_count, disk_count, directory_count, interface_count;
+    char **nspawn;
+    uid_t first_user;
+};
+
+/* --- util.c --- */
+
+/* Returns `result`. If it is negative, prints "cannot ACTION: ERROR" and exits. */
+int must(long result, const char *action, ...) __attribute__((format(printf, 2, 3)));
+/* Formats a string, which stays valid for the next few calls. */
+char *text(const char *format, ...) __attribute__((format(printf, 1, 2)));
+bool read_all(int fd, void *bytes, size_t length);
+bool write_all(int fd, const void *bytes, size_t length);
+/* These two return -1 and set errno on failure. The content that is read ends with a NUL. */
+int read_file(const char *path, char *content, size_t size);
+int write_file(const char *path, const char *content);
+int connect_to(const char *path);
+int listen_at(const char *path);
+/* Turns a child into a helper that has no privileges, and no descriptors but these two. */
+void become_helper(const char *name, int first, int second);
+
+/* --- disk.c --- */
+
+/* Returns a file whose content is the worker's disk. Its server exits when the file is closed, or the worker is gone. */
+int disk_open(const char *sockets, struct disk *disk);
+
+/* --- loop.c: the devices detach themselves after their last use --- */
+
+/* Takes ownership of the file. */
+int loop_attach(int file, uint64_t offset, bool read_only);
+/* Reuses the device of another container, so that both get the same superblock and page cache. */
+int loop_of_layer(const char *path);
+
+/* --- mounts.c --- */
+
+/* Moves this process to a new mount namespace, and builds SKELETON there. */
+void mounts_create(struct container *container);
+/* Returns when all writes have reached the worker. */
+void mounts_release(struct container *container);
+
+/* --- users.c --- */
+
+/* Reserves USER_IDS host ids until this process exits, and returns the first. */
+uid_t users_reserve(void);
+/* Returns a user namespace for id-mapped mounts. */
+int users_mapping(uid_t first);
+
+/* --- network.c --- */
+
+/* Creates an interface in the network namespace of `init`, and relays its frames until this process exits. */
+void network_connect(const struct interface *interface, int index, pid_t init);
+
+/* --- control.c --- */
+
+/* Serves the worker until it asks for a kill or disconnects, or systemd-nspawn exits. */
+void control_serve(const struct container *container, int worker, int nspawn_pidfd, int init_pidfd);
+
+#endif

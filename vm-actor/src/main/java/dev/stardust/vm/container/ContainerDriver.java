@@ -1,0 +1,24 @@
+package dev.stardust.vm.container;
+
+import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.driver.Driver;
+import java.util.EnumSet;
+import java.util.Set;
+
+/** Containers that systemd-nspawn runs on the host's kernel. Internal: not part of the supported API. */
+public enum ContainerDriver implements Driver {
+    INSTANCE;
+
+    /** The shim and its helpers, and a share of the worker. systemd-nspawn counts towards the container's limit. */
+    private static final int OVERHEAD_MIB = 4;
+
+    @Override
+    public Set<Capability> capabilities() {
+        return EnumSet.of(Capability.HOST_KERNEL, Capability.PAUSE);
+    }
+
+    @Override
+    public int overheadMib(int guestMib) {
+        return OVERHEAD_MIB;
+    }
+}

@@ -1,0 +1,137 @@
+package dev.stardust.vm.container.host;
+
+import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.hypervisor.libc.OwnerOnly;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.container.ContainerDriver;
+import dev.stardust.vm.initramfs.Initramfs;
+import dev.stardust.vm.layout.DataLayout;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Starts the shims of a node's containers. A shim outlives the node, and cleans up after its container. Thread-safe;
+ * methods block.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class ContainerLauncher {
+    private static final String SHIM = "stardust-shim";
+    private static final String AGENT = "stardust-agent";
+    private static final long START_TIMEOUT_S = 120;
+
+    private final Path programs;
+
+    /** Distinguishes the cgroups of several nodes on one host. */
+    private final String cgroupPrefix;
+
+    private final Map<String, String> warnings = new ConcurrentHashMap<>();
+    private boolean installed;
+
+    public ContainerLauncher(Path data) {
+        programs = DataLayout.programs(data);
+        cgroupPrefix = "stardust-" + Sha256.of(data.toAbsolutePath().toString()).substring(0, 8) + "-";
+    }
+
+    /** Starts a container whose machine exists, and returns when its agent is running. */
+    public void launch(ContainerPlan plan) throws IOException {
+        ResolvedSpec spec = plan.spec();
+        Optional<String> problem = ContainerSupport.problem();
+        if (problem.isPresent()) {
+            throw new IOException("this host cannot run containers: " + problem.get());
+        }
+        install();
+        Cgroups cgroups = Cgroups.ofHost();
+        cgroups.removeLeftovers(cgroupPrefix + spec.name());
+        List<Path> groups = cgroups.create(cgroupPrefix + spec.name());
+        warnings.put(
+                spec.name(), Cgroups.limit(groups, spec.memoryMib(), spec.cpus().count()));
+        ProcessBuilder shim = new ProcessBuilder(
+                        ShimCommand.of(plan, programs.resolve(SHIM), programs.resolve(AGENT), groups))
+                .redirectInput(ProcessBuilder.Redirect.DISCARD.file())
+                .redirectOutput(ProcessBuilder.Redirect.DISCARD);
+        shim.environment().clear();
+        shim.environment()
+                .putAll(Map.of(
+                        "SYSTEMD_LOG_TARGET",
+                        "console",
+                        "SYSTEMD_NSPAWN_LOCK",
+                        "0",
+                        "SYSTEMD_NSPAWN_TMPFS_TMP",
+                        "0",
+                        "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY",
+                        cgroups.isUnified() ? "1" : "0"));
+        awaitReady(spec.name(), shim.start());
+    }
+
+    private static void awaitReady(String name, Process shim) throws IOException {
+        CompletableFuture<Boolean> late =
+                new CompletableFuture<Boolean>().completeOnTimeout(true, START_TIMEOUT_S, TimeUnit.SECONDS);
+        var unused = late.thenApply(expired -> expired && shim.toHandle().destroyForcibly());
+        List<String> errors = new ArrayList<>();
+        try (BufferedReader output = shim.errorReader(StandardCharsets.UTF_8)) {
+            for (String line; (line = output.readLine()) != null; ) {
+                if (line.equals("ready")) {
+                    return;
+                }
+                errors.add(line);
+            }
+        } finally {
+            late.complete(false);
+        }
+        throw new IOException("cannot start container " + name + ": "
+                + (late.join()
+                        ? "it was not ready within " + START_TIMEOUT_S + " s"
+                        : errors.isEmpty()
+                                ? "it was killed while it started. Give it more memory"
+                                : String.join("; ", errors)));
+    }
+
+    /** Replaces the programs of an earlier node process. Running containers keep theirs. */
+    private synchronized void install() throws IOException {
+        if (!installed) {
+            Files.createDirectories(programs, OwnerOnly.folder());
+            try (InputStream shim = ContainerDriver.class.getResourceAsStream(SHIM)) {
+                if (shim == null) {
+                    throw new IOException(
+                            "this build does not include the container shim: rebuild or reinstall Stardust");
+                }
+                install(SHIM, shim.readAllBytes());
+            }
+            install(AGENT, Initramfs.agent());
+            installed = true;
+        }
+    }
+
+    private void install(String name, byte[] program) throws IOException {
+        Path unfinished = Files.write(programs.resolve(name + ".new"), program);
+        Files.setPosixFilePermissions(unfinished, PosixFilePermissions.fromString("rwxr-xr-x"));
+        Files.move(unfinished, programs.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+    }
+
+    /** Returns which limits of a container that this process has started are not enforced, or an empty string. */
+    public String warning(String name) {
+        return warnings.getOrDefault(name, "");
+    }
+
+    /** Cleans up after a container that is being deleted. Does nothing for a VM. */
+    public void forget(String name) throws IOException {
+        warnings.remove(name);
+        if (Files.isDirectory(programs)) {
+            Cgroups.ofHost().removeLeftovers(cgroupPrefix + name);
+        }
+    }
+}

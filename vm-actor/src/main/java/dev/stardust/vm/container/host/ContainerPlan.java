@@ -1,0 +1,17 @@
+package dev.stardust.vm.container.host;
+
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.worker.CreateMachine;
+import java.nio.file.Path;
+import java.util.List;
+
+/**
+ * A container whose files and networks are prepared. Internal: not part of the supported API.
+ *
+ * @param machine the request that its worker has received
+ * @param layers the files of its layers, lowest first
+ * @param writableOffset the position of the ext4 file system on its root disk
+ * @param address the IP configuration of its first interface in the guest agent's format, or null
+ */
+public record ContainerPlan(
+        ResolvedSpec spec, CreateMachine machine, List<Path> layers, long writableOffset, String address) {}

@@ -1,0 +1,80 @@
+package dev.stardust.vm.container.host;
+
+import dev.stardust.chunk.file.Tool;
+import dev.stardust.vm.device.Nic;
+import dev.stardust.vm.folder.HostFolders;
+import dev.stardust.vm.qemu.Programs;
+import dev.stardust.vm.spec.FolderMount;
+import dev.stardust.vm.worker.DiskFiles;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** Builds the command line of a container's shim, which ends with that of systemd-nspawn. */
+final class ShimCommand {
+    /** The shim adds the directory and the user ids. The host's systemd is not involved, and need not run. */
+    private static final List<String> NSPAWN_OPTIONS = List.of(
+            "--quiet",
+            "--machine=stardust",
+            "--register=no",
+            "--keep-unit",
+            "--settings=no",
+            "--private-network",
+            "--private-users-ownership=off",
+            "--console=pipe",
+            "--resolv-conf=off",
+            "--timezone=off",
+            "--link-journal=no");
+
+    private final List<String> arguments = new ArrayList<>();
+
+    private ShimCommand() {}
+
+    static List<String> of(ContainerPlan plan, Path shim, Path agent, List<Path> cgroups) throws IOException {
+        ShimCommand command = new ShimCommand();
+        command.add(shim, plan.machine().folder(), agent, Tool.ofSystem("resize2fs"));
+        cgroups.forEach(group -> command.add("cgroup", group));
+        command.addMounts(plan);
+        for (int index : plan.spec().attachedNetworks()) {
+            Nic nic = plan.machine().devices().nics().get(index);
+            command.add(
+                    nic.tap() == null ? "passt" : "tap",
+                    nic.tap() == null ? nic.socket() : nic.tap(),
+                    nic.mac(),
+                    nic.mtu());
+        }
+        command.add("--", Programs.require(ContainerSupport.NSPAWN, ContainerSupport.PACKAGE));
+        command.arguments.addAll(NSPAWN_OPTIONS);
+        command.add(
+                "/init",
+                "--container",
+                "stardust.lazy stardust.host=" + plan.spec().hostName() + " stardust.id="
+                        + plan.spec().id() + (plan.address() == null ? "" : " stardust.ip=" + plan.address()));
+        return command.arguments;
+    }
+
+    private void addMounts(ContainerPlan plan) throws IOException {
+        List<Path> topFirst = new ArrayList<>(plan.layers());
+        Collections.reverse(topFirst);
+        topFirst.stream().distinct().forEach(layer -> add("layer", layer));
+        long offset = plan.writableOffset();
+        for (DiskFiles disk : plan.machine().disks()) {
+            add("disk", disk.serial(), offset, disk.readOnly() ? "ro" : "rw");
+            offset = 0;
+        }
+        for (FolderMount mount : plan.spec().extras().folders()) {
+            add(
+                    "directory",
+                    HostFolders.tag(plan.spec().extras(), mount),
+                    HostFolders.directory(mount),
+                    mount.readOnly() ? "ro" : "rw");
+        }
+    }
+
+    private void add(Object... values) {
+        Stream.of(values).map(Object::toString).forEach(arguments::add);
+    }
+}

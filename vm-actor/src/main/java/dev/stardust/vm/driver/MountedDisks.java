@@ -1,0 +1,9 @@
+package dev.stardust.vm.driver;
+
+/** A machine whose file systems the host has mounted. A snapshot freezes them instead of pausing it. Methods block. */
+public interface MountedDisks {
+    /** Flushes the file systems and blocks further writes. Call {@link #thaw} afterwards, even if this fails. */
+    void freeze();
+
+    void thaw();
+}

@@ -1,0 +1,56 @@
+package dev.stardust.vm.spec;
+
+import dev.stardust.vm.device.DeviceKinds;
+import java.util.List;
+import java.util.Locale;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/** Parses the fields that choose a driver, and rejects the fields that a container cannot use. */
+final class RuntimeFields {
+    private static final Pattern RUNTIME = Pattern.compile("vm|container");
+    private static final Pattern HYPERVISOR = Pattern.compile("auto|kvm|qemu");
+    private static final List<String> VM_ONLY = List.of(
+            "hypervisor",
+            "cpu",
+            "kernel",
+            "initrd",
+            "modules",
+            "boot",
+            "cmdline",
+            "fastBoot",
+            "disks",
+            "maxCpus",
+            "maxMemory",
+            "sockets",
+            "persistentMemory",
+            "secureBoot",
+            "gc",
+            "idleTimeout");
+
+    private RuntimeFields() {}
+
+    static Hypervisor read(FieldReader in) {
+        String hypervisor = in.text("hypervisor", "auto", HYPERVISOR, "auto, kvm or qemu");
+        String runtime = in.text("runtime", "vm", RUNTIME, "vm or container");
+        if (in.has("runtime") && in.has("base")) {
+            in.error("runtime", "a snapshot or base already defines the runtime: omit it");
+        } else if (runtime.equals("container") && !in.has("image")) {
+            in.error("runtime", "a container needs an image");
+        }
+        if (runtime.equals("vm")) {
+            return Hypervisor.valueOf(hypervisor.toUpperCase(Locale.ROOT));
+        }
+        Stream.concat(VM_ONLY.stream(), DeviceKinds.ALL.stream().map(kind -> kind.option()
+                        .name()))
+                .filter(in::has)
+                .forEach(field ->
+                        in.error(field, "applies only to VMs, not to containers: omit it, or use the runtime vm"));
+        if (in.has(WorkloadFields.ARGUMENTS) && !in.isList(WorkloadFields.ARGUMENTS)) {
+            in.error(
+                    WorkloadFields.ARGUMENTS,
+                    "a container has no kernel command line: write the command's arguments as a list");
+        }
+        return Hypervisor.CONTAINER;
+    }
+}
