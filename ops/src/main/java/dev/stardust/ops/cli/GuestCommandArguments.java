@@ -22,7 +22,8 @@ final class GuestCommandArguments {
             "--secure-boot",
             "--max-cpus",
             "--max-memory",
-            "--sockets", "--runtime",
+            "--sockets",
+            "--runtime",
             "--idle-timeout",
             "--dedup");
 

@@ -106,7 +106,7 @@ public final class DrainPlan {
         }
         if (view.in(VmState.PAUSED)) {
             return Optional.of(new Step(vm, Fate.STAYS, "", "it is paused. Run 'stardust unpause " + vm + "'"));
-}
+        }
         if (movesByRestart(picture.vms().get(vm))) {
             return FailoverPlan.relocationObstacle(picture, picture.vms().get(vm))
                     .map(why -> new Step(vm, Fate.STAYS, "", why));

@@ -14,7 +14,8 @@ public enum KvmDriver implements Driver {
 
     @Override
     public Set<Capability> capabilities() {
-        return EnumSet.of(Capability.SAVE_MEMORY, 
+        return EnumSet.of(
+                Capability.SAVE_MEMORY,
                 Capability.PAUSE,
                 Capability.SLEEP,
                 Capability.NETWORK_LIMITS,

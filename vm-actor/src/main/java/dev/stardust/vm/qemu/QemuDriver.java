@@ -14,7 +14,8 @@ public enum QemuDriver implements Driver {
 
     @Override
     public Set<Capability> capabilities() {
-        return EnumSet.of(Capability.SAVE_MEMORY, 
+        return EnumSet.of(
+                Capability.SAVE_MEMORY,
                 Capability.PAUSE,
                 Capability.SLEEP,
                 Capability.USER_NETWORK,
