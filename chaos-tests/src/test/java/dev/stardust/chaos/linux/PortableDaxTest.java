@@ -75,7 +75,7 @@ class PortableDaxTest {
         importImage(2);
         DensityWalk walk = new DensityWalk(this::out, "--persistent-memory", "8MiB,max=32MiB");
         pair.shell("dense", "cp /srv/data /run/persistent/data");
-        walk.take(DensityWalk.Step.GROW, DensityWalk.Step.MIGRATE, DensityWalk.Step.OVERWRITE);
+        walk.take(DensityWalk.Step.GROW, DensityWalk.Step.RESTORE, DensityWalk.Step.OVERWRITE);
         out("device add dense --volume " + directory + ":/host");
         pair.shell("dense", "cmp /srv/data /run/persistent/data && cp /srv/data /host/data");
         assertArrayEquals(DaxImage.data(2), Files.readAllBytes(directory.resolve("data")));
