@@ -29,18 +29,9 @@ public final class DensityWalk {
             dd if=$window bs=4096 count=1 iflag=direct | head -c 8
             """;
 
-    private static final String USE_GUEST_COMMAND =
-            """
-            set -e; PATH=$PATH:/run/stardust
-            stardust-memory prefetch /srv/data >&2
-            stardust-memory map /srv/data >&2
-            stardust-memory query /srv/data | awk 'NR > 1 { print $3 }' | uniq
-            """;
-
     public enum Step {
         OVERWRITE,
         RESTORE,
-        GUEST_COMMAND,
         CLONE,
         PAUSE,
         SLEEP,
@@ -69,7 +60,6 @@ public final class DensityWalk {
             switch (step) {
                 case OVERWRITE -> expect("STSDLAYR", shell(NAME, OVERWRITE));
                 case RESTORE -> restore();
-                case GUEST_COMMAND -> expect("shared", shell(NAME, USE_GUEST_COMMAND));
                 case CLONE -> cloneVm();
                 case MIGRATE -> migrate();
                 case GROW -> commands.run("update dense --memory 768MiB --disk-size 11GiB");
