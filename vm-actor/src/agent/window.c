@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #define BUS "/sys/bus/virtio/drivers/virtio_pmem/virtio*/ndbus*"
+#define DEVICE BUS "/region*/namespace*/block/pmem*"
 
 enum { PATH_BYTES = 256 };
 
@@ -36,6 +37,11 @@ static bool make_read_only(const char *device) {
     return done;
 }
 
+const char *window_name(void) {
+    static char found[PATH_BYTES];
+    return found[0] != 0 || find(DEVICE, found) ? basename(found) : NULL;
+}
+
 bool window_find(char *path, size_t length) {
     char found[PATH_BYTES];
     if (cmdline_word("stardust.dax") == NULL) {
@@ -49,7 +55,7 @@ bool window_find(char *path, size_t length) {
         return false;
     }
     sysfs_read("%s/wait_probe", found);
-    if (!find(BUS "/region*/namespace*/block/pmem*", found) || strcmp(sysfs_read("%s/queue/dax", found), "1") != 0) {
+    if (!find(DEVICE, found) || strcmp(sysfs_read("%s/queue/dax", found), "1") != 0) {
         return false;
     }
     /* QEMU does not save the device's queue, so a flush request would hang after a restore. */

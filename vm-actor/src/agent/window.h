@@ -7,5 +7,7 @@
 
 /* Loads the drivers and returns the device's path. Returns false if the VM has no window, or the kernel cannot map it. */
 bool window_find(char *path, size_t length);
+/* Returns the name of the block device, such as "pmem0", or NULL. It changes nothing. */
+const char *window_name(void);
 
 #endif

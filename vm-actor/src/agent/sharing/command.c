@@ -3,6 +3,7 @@
 #include "sharing.h"
 
 #include "../little.h"
+#include "../window.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -95,7 +96,7 @@ static const char *print_extent(const struct piece *part, const uint8_t *record)
 static void print_mapped(void) {
     if (mapped.length > 0) {
         print_row(&mapped, "DEVICE      DEVICE_OFFSET");
-        printf("/dev/%-6s %lu\n", locate_window(), mapped.disk_offset);
+        printf("/dev/%-6s %lu\n", window_name(), mapped.disk_offset);
     }
 }
 
@@ -105,7 +106,7 @@ static const char *map_extent(const struct piece *part, const uint8_t *record) {
         return NULL;
     }
     const char *wrong = ask(MAP_SHARED_REQUEST, part->disk_offset, record + HASH_AT, HASH_BYTES, &response);
-    if (wrong != NULL || locate_window() == NULL) {
+    if (wrong != NULL || window_name() == NULL) {
         return wrong != NULL ? wrong : no_window;
     }
     uint64_t in_window = little_read(response.bytes + 1, 8) + (part->disk_offset - little_read(record, 8));

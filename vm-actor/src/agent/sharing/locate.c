@@ -4,6 +4,7 @@
 
 #include "../blocks.h"
 #include "../sysfs.h"
+#include "../window.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -24,13 +25,6 @@ enum { BLOCK = 4096, MAX_PARTITIONS = 256, PATH_BYTES = 128 };
 
 static const char root_serial[] = "disk-0";
 static const char not_on_disk[] = "it is not stored directly on one of the VM's disks. Name a file of the image or of a volume";
-
-const char *locate_window(void) {
-    static glob_t found;
-    return found.gl_pathc > 0 || glob("/sys/bus/virtio/devices/*/ndbus*/region*/namespace*/block/*", 0, NULL, &found) == 0
-        ? basename(found.gl_pathv[0])
-        : NULL;
-}
 
 int locate_piece(const struct location *location, uint64_t offset, struct piece *piece) {
     if (offset >= location->size) {
@@ -112,7 +106,7 @@ static bool locate_layer(struct location *location) {
         return false;
     }
     size_t count = add_partitions(basename(path), starts, 0);
-    count = locate_window() == NULL ? count : add_partitions(locate_window(), starts, count);
+    count = window_name() == NULL ? count : add_partitions(window_name(), starts, count);
     int disk = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
     struct piece piece;
     for (uint64_t at = 0; count > (at == 0 ? 0 : 1) && locate_piece(location, at, &piece) > 0;) {

@@ -39,8 +39,6 @@ struct piece {
 const char *locate(const char *path, struct location *location);
 /* Finds the first stored part from `offset` on. Returns 1, or 0 if there is none, or -1 and sets errno. */
 int locate_piece(const struct location *location, uint64_t offset, struct piece *piece);
-/* Returns the name of the DAX window's block device, or NULL. */
-const char *locate_window(void);
 
 /* --- command.c --- */
 

@@ -29,6 +29,15 @@ public final class DensityWalk {
             dd if=$window bs=4096 count=1 iflag=direct | head -c 8
             """;
 
+    /** Asks the host where the data is in the window, and compares the bytes there. */
+    private static final String VERIFY_SHARING =
+            """
+            ; PATH=$PATH:/run/stardust
+            stardust-memory prefetch /srv/data
+            set -- $(stardust-memory map /srv/data 0 1MiB | tail -n 1)
+            dd if=$3 bs=4096 skip=$(($4 / 4096)) count=256 2>/dev/null | cmp - /root/copy
+            stardust-memory query /root/copy | grep -q private""";
+
     public enum Step {
         OVERWRITE,
         RESTORE,
@@ -102,7 +111,7 @@ public final class DensityWalk {
     }
 
     private void verify(String vm) throws IOException, InterruptedException {
-        expect("running\nwritten", shell(vm, VERIFY_LAYERS + "; sync; cat /dev/mark /root/file"));
+        expect("running\nwritten", shell(vm, VERIFY_LAYERS + VERIFY_SHARING + "; sync; cat /dev/mark /root/file"));
     }
 
     private void run(String... lines) throws IOException, InterruptedException {

@@ -207,6 +207,26 @@ class PortableSharingTest {
 
     @Test
     @Tag("soak")
+    void filesThatStartAlikeAreFoundInTheirOwnLayers() throws Exception {
+        String image = "busybox";
+        for (String file : List.of("a", "b")) {
+            runLinux("layer-" + file, image);
+            pair.shell("layer-" + file, "{ head -c 8192 /bin/busybox; head -c 200000 /dev/urandom; } >/" + file);
+            image = "sharing-" + file;
+            operator.out("commit layer-" + file + " " + image);
+        }
+        runLinux("layered", image);
+        assertLocated("layered", "/a");
+        assertLocated("layered", "/b");
+        assertEquals(
+                List.of("0", "208192", "/dev/pmem0"),
+                List.of(rows("layered", "map /a").get(0)).subList(0, 3));
+        pair.shell("layered", "echo >>/a");
+        assertEquals(List.of("private"), states("layered", "/a"));
+    }
+
+    @Test
+    @Tag("soak")
     void prefetchLoadsChunksAndAnswersIgnoreOtherVms() throws Exception {
         importRandom("sharing-cold", 16);
         runLinux("first", "--disk sharing-cold busybox");
