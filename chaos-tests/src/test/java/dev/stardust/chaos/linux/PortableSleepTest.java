@@ -101,7 +101,7 @@ class PortableSleepTest {
         pair.shell(VM, "echo 1 | tee /a /data/a /run/persistent/a");
         cli("sleep sleeper").ok();
         restartNode("sleeping");
-        cli("gc").ok();
+        cli("image gc").ok();
         assertEquals("in memory\n", page());
         restartNode("running");
         assertEquals("in memory\n", page());
@@ -157,12 +157,12 @@ class PortableSleepTest {
                 "clone sleeper --name twin",
                 "update sleeper --memory 384MiB",
                 "migrate sleeper --to node-2",
-                "node drain node-2")) {
+                "node drain --watch node-2")) {
             cli("sleep sleeper").ok();
             cli("logs sleeper").ok();
             assertState("sleeping");
             cli(line).ok();
-            assertState("running");
+            pair.awaitState(VM, "running");
             pair.shell(VM, "md5sum -c /dev/shm/sum");
             if (line.startsWith("clone")) {
                 pair.shell("twin", "md5sum -c /dev/shm/sum");
@@ -207,7 +207,7 @@ class PortableSleepTest {
                 assertEquals(List.of(), watch.wrong());
             }
             pair.remove(VM);
-            cli("run --name sleeper --memory 32MiB --idle-timeout 1s --hypervisor " + hypervisor)
+            cli("run --name sleeper --memory 32MiB --idle-timeout 1s --args rate_mibs=0 --hypervisor " + hypervisor)
                     .ok();
             pair.awaitState(VM, "sleeping");
             cli("stop sleeper").ok();

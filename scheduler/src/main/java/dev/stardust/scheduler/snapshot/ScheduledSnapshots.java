@@ -4,6 +4,7 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -96,7 +97,8 @@ public final class ScheduledSnapshots {
         skippedUntil.put(vm, clock.get().plusSeconds(restS));
         long settledMs = clock.get().minusSeconds(restS).toEpochMilli();
         return hosts.look(host, vm)
-                .thenCompose(view -> view.filter(is -> is.in(VmState.RUNNING) && is.sinceMs() <= settledMs)
+                .thenCompose(view -> view.filter(is -> (is.in(VmState.RUNNING) && is.sinceMs() <= settledMs)
+                                        || sleepsAgainAfterwards(is))
                                 .isEmpty()
                         ? CompletableFuture.<Void>completedStage(null)
                         : desk.create(vm, policy.how(), LABEL)
@@ -107,6 +109,15 @@ public final class ScheduledSnapshots {
                     LOG.warn("cannot take or expire the scheduled snapshots of VM {}: {}", vm, Causes.text(failure));
                     return null;
                 });
+    }
+
+    /** A VM with an idle timeout may never run long enough for a snapshot, so the snapshot wakes it. */
+    private boolean sleepsAgainAfterwards(VmView vm) {
+        return vm.in(VmState.SLEEPING)
+                && catalog.now()
+                        .find(Kind.VMS, vm.name())
+                        .map(entry -> entry.ruled().idleTimeoutS())
+                        .isPresent();
     }
 
     private Optional<SnapshotPolicy> policyOf(String vm) {

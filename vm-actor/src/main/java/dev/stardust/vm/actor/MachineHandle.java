@@ -40,10 +40,11 @@ final class MachineHandle {
         return destruction != null;
     }
 
-    /** Destroys the running machine once {@code after} has completed. The handle keeps it until the VM has {@link #stopped}. */
+    /** Destroys the machine, if any, once {@code after} has completed. The handle keeps it until the VM has {@link #stopped}. */
     CompletionStage<Void> destroy(CompletionStage<?> after) {
         RemoteMachine running = machine;
-        destruction = after.thenCompose(done -> running.destroy());
+        destruction = after.thenCompose(
+                done -> running == null ? CompletableFuture.<Void>completedStage(null) : running.destroy());
         return destruction;
     }
 

@@ -39,9 +39,7 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
         if (!HostSystem.IS_LINUX) {
             return Optional.of(HostSystem.needsLinux("saving a guest's memory"));
         }
-        return host.made(vm).hypervisor().has(Capability.SLEEP)
-                ? SaveRestrictions.whySleepless(vm)
-                : Optional.of("the memory of a container cannot be saved. Run 'stardust stop " + vm.name() + "'");
+        return SaveRestrictions.whySleepless(host.made(vm));
     }
 
     void pause(String why) throws IOException {

@@ -382,7 +382,7 @@ final class VmTransitions {
                 if (wasSleeping) {
                     // The VM's volumes stay locked until its memory can no longer be resumed.
                     applyLater(
-                            host.discardSleep(record.name()).thenApply(done -> Optional.empty()),
+                            machine.destroy(host.discardSleep(record.name())).thenApply(done -> Optional.empty()),
                             new VmEvent.Stopped());
                 } else if (event instanceof VmEvent.CommandEnded || event instanceof VmEvent.EndRequested) {
                     parent.tell(new GuestTracker.ShutDownGuest(record.name(), life, context.getSelf()));
@@ -391,7 +391,7 @@ final class VmTransitions {
                             : 0;
                     context.scheduleOnce(
                             SHUT_DOWN_LIMIT.plusSeconds(patienceS), context.getSelf(), new GracePeriodExpired(life));
-                } else if (!machine.isDestroyRequested() && machine.current() != null) {
+                } else if (!machine.isDestroyRequested()) {
                     destroyMachine();
                 }
             }

@@ -4,6 +4,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.Optional;
 import java.util.stream.Collectors;
@@ -76,8 +77,11 @@ public final class SaveRestrictions {
         }
     }
 
-    /** Returns why a VM's devices prevent it from sleeping, or empty. */
+    /** Returns why a VM can never sleep, or empty. */
     public static Optional<String> whySleepless(ResolvedSpec vm) {
+        if (vm.hypervisor() != Hypervisor.AUTO && !vm.hypervisor().has(Capability.SLEEP)) {
+            return Optional.of("it is a container, so its memory cannot be saved. Run it as a VM instead");
+        }
         if (vm.boot().protocol() == BootSpec.Protocol.BIOS) {
             return Optional.of(
                     "it boots through a BIOS, so its memory cannot be saved. Boot its CD with --iso-boot=fast");

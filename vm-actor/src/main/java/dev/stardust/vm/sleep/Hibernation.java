@@ -64,7 +64,7 @@ public record Hibernation(
         long missing = FreeSpaceReserve.missing(data, (long) vm.memoryMib() << 20);
         if (missing > 0) {
             throw new IOException(
-                    "its host needs " + ((missing >> 20) + 1) + " MiB more free disk space. Run 'stardust gc'");
+                    "its host needs " + ((missing >> 20) + 1) + " MiB more free disk space. Run 'stardust image gc'");
         }
         memories.awaitComplete(vm, DataLayout.vms(data).resolve(vm.name()))
                 .toCompletableFuture()

@@ -105,4 +105,13 @@ final class VmLifecycleTest {
         refused(VmState.STOPPED, new VmEvent.GuestEnded("late"));
         refused(VmState.STOPPED, new VmEvent.Started());
     }
+
+    @Test
+    void aSleepingVmIgnoresItsOldMachineAndBootsOnlyAfterAStop() {
+        VmState asleep = walk(VmState.RUNNING, new VmEvent.Paused(""), new VmEvent.FellAsleep(""));
+        refused(asleep, new VmEvent.MachineFailed("late"));
+        refused(asleep, new VmEvent.StartRequested());
+        assertEquals(VmState.RUNNING, walk(asleep, new VmEvent.Resumed()));
+        refused(walk(asleep, new VmEvent.StopRequested()), new VmEvent.Resumed());
+    }
 }

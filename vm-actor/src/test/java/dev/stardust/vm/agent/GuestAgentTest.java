@@ -346,6 +346,7 @@ final class GuestAgentTest {
                 "load_1m_thousandths",
                 "uptime_ms",
                 "cpu_busy_ms",
+                "tcp_external_connections",
                 "cpus",
                 "disk_total_bytes",
                 "disk_free_bytes",

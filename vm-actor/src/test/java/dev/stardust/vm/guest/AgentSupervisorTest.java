@@ -271,4 +271,21 @@ class AgentSupervisorTest {
             assertTrue(all.stream().filter(Exit.class::isInstance).count() <= 1, what);
         }
     }
+
+    @Test
+    void neitherAPauseNorASleepFailsAHealthCheck() {
+        AgentSupervisor guest = new AgentSupervisor(true, false, false, new HealthCheck(List.of("true"), 1, 2, 1));
+        guest.connected(0);
+        assertEquals(List.of(AgentSupervisor.Do.CHECK_HEALTH), guest.wake(1_000));
+        assertEquals(List.of(AgentSupervisor.Do.SET_TIME), guest.resumed(60_000));
+        guest.wake(61_400);
+        guest.checked(true, 61_500);
+        assertEquals(500, guest.checkingMs(62_000));
+        guest.asleep(62_000);
+        assertEquals(List.of(AgentSupervisor.Do.CONNECT), guest.resumed(60_000));
+        guest.wake(130_000);
+        assertEquals(
+                List.of(AgentSupervisor.Do.SET_TIME, new AgentSupervisor.Report(new GuestStatus(true, "healthy"))),
+                guest.connected(130_000));
+    }
 }

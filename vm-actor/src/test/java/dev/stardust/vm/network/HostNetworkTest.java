@@ -507,4 +507,34 @@ class HostNetworkTest {
         }
         assertEquals(1, network.nics().size());
     }
+
+    @Test
+    void connectionsToASleepingGuestWakeItEvenAfterAReboot() throws Exception {
+        GuestNic nic;
+        try (HostNetwork before = network()) {
+            nic = host.call(() ->
+                    before.attach("web", 0, new NicSpec(null, null, 1500, List.of(new PortForward(8080, 80))), null));
+        }
+        host.run("ip link delete " + nic.tap());
+        try (HostNetwork network = network()) {
+            host.call(() -> {
+                network.recover(Set.of("web"));
+                network.restoreTaps(Set.of("web"));
+                network.divert("web", true);
+                return null;
+            });
+            assertTrue(host.run("ip link show " + nic.tap()).contains("master " + nic.bridge()));
+            plugIn(nic);
+            setAddress(nic);
+            PortGate gate = network.relays().gate("web");
+            network.relays().onDemand(vm -> gate.open());
+            gate.close();
+            assertEquals(nic.gateway(), connect(outside, guest, HOST_OUTSIDE, 8080, 80));
+            gate.close();
+            connect(host, guest, "127.0.0.1", 8080, 80);
+            network.divert("web", false);
+            assertEquals(OUTSIDE, connect(outside, guest, HOST_OUTSIDE, 8080, 80));
+            assertEquals(2, gate.arrivals());
+        }
+    }
 }

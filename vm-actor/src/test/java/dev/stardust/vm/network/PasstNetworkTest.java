@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
@@ -115,6 +116,34 @@ class PasstNetworkTest {
                     return guest.await(frame -> frame[23] == TCP && frame[37] == GUEST_PORT);
                 }
             });
+        }
+    }
+
+    @Test
+    void aConnectionWaitsForTheNextPasstOfASleepingGuest() throws Exception {
+        PortRelays.Port port = new PortRelays.Port("web", attach().ports().get(0), "0.0.0.0");
+        PortRelays relays = network.relays();
+        CompletableFuture<String> demanded = new CompletableFuture<>();
+        relays.onDemand(demanded::complete);
+        relays.gate("web").close();
+        network.stopPasst("web");
+        host.call(() -> {
+            relays.listen(port, () -> false);
+            relays.assign(List.of(port));
+            return null;
+        });
+        Socket client = outside.call(() -> new Socket(HOST_OUTSIDE, HOST_PORT));
+        assertEquals("web", demanded.get());
+        try (client;
+                Guest guest = new Guest(attach())) {
+            guest.discover();
+            guest.await(frame -> frame[23] == UDP);
+            relays.gate("web").open();
+            byte[] syn = guest.await(frame -> frame[23] == TCP && frame[37] == GUEST_PORT);
+            assertFalse(InetAddress.getByAddress(slice(syn, 26, 4)).isLoopbackAddress());
+            assertEquals(GUEST, InetAddress.getByAddress(slice(syn, 30, 4)).getHostAddress());
+        } finally {
+            network.close();
         }
     }
 
