@@ -140,6 +140,9 @@ public final class DeploymentPlan {
         plan.revision = plan.addsRevision() ? plan.previous + 1 : plan.previous;
         plan.steps.replaceAll(step -> new Step(step.change(), plan.numbered(step), step.before(), step.place()));
         plan.requireQuota();
+        if (wanted.stream().map(vm -> vm.spec().linux()).anyMatch(linux -> linux != null && linux.layered())) {
+            picture.requireLevel(HostEntry.DENSITY_LEVEL);
+        }
         wanted.stream().filter(vm -> vm.ruled().idleTimeoutS() != null).forEach(vm -> requireCanSleep(picture, vm));
         if (wanted.stream().anyMatch(vm -> vm.ruled().gc() != null)) {
             picture.requireLevel(HostEntry.HOTPLUG_LEVEL);
