@@ -2,6 +2,8 @@ package dev.stardust.vm.worker;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonSetter;
+import com.fasterxml.jackson.annotation.Nulls;
 import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.hypervisor.machine.MachineSpec;
@@ -48,7 +50,7 @@ public record CreateMachine(
         @JsonInclude(JsonInclude.Include.NON_NULL) PersistentBlock persistent,
         @JsonInclude(JsonInclude.Include.NON_NULL) MachineLayout layout,
         @JsonInclude(JsonInclude.Include.NON_NULL) DaxWindow window,
-        @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean container) {
+        @JsonInclude(JsonInclude.Include.NON_DEFAULT) @JsonSetter(nulls = Nulls.AS_EMPTY) boolean container) {
     /** The name of the console socket, in the same directory as the serial log. */
     public static final String CONSOLE = "console.sock";
 
