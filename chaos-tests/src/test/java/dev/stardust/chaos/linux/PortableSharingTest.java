@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -76,7 +77,7 @@ class PortableSharingTest {
 
     private Cli.Answer runTestGuest(String vm, String hypervisor) throws Exception {
         vms.add(vm);
-        return pair.cli()
+        return Cli.of(operator.nodes(), operator.at())
                 .run(
                         "run",
                         "--name",
@@ -93,8 +94,12 @@ class PortableSharingTest {
                         "disk_read=0 disk_kibs=200 disk_ws_mib=1 hb_ms=100 disk_map=" + MAPPINGS);
     }
 
+    private static String logText(String vm) {
+        return assertDoesNotThrow(() -> operator.out("logs " + vm));
+    }
+
     private static GuestLog log(String vm) {
-        return GuestLog.parse(pair.log(vm));
+        return GuestLog.parse(logText(vm));
     }
 
     /** Before each heartbeat, the guest writes to its mappings and then verifies them. */
@@ -124,18 +129,25 @@ class PortableSharingTest {
         assertEquals(Collections.nCopies(MAPPINGS, names.length), List.copyOf(byInode.values()));
     }
 
-    @Test
-    void driverMapsSharedPagesOnOurVmmAndSeesAPlainDiskOnQemu() throws Exception {
+    /** Without KVM, verifies instead that the same driver finds a plain disk on QEMU, and returns false. */
+    private boolean startMapper() throws Exception {
         if (!GuestRunner.kvm().usable()) {
             runTestGuest("mapper", "qemu");
-            LocalCluster.await("the guest finds no extension", PortableNodes.LIMIT_MS, () -> pair.log("mapper")
+            LocalCluster.await("the guest finds no extension", PortableNodes.LIMIT_MS, () -> logText("mapper")
                     .contains("sharing extension is needed"));
-            return;
+            return false;
         }
         runTestGuest("mapper", "kvm").ok();
         awaitVerified("mapper");
-        assertTrue(pair.log("mapper").contains("disk mapped=" + MAPPINGS + " "));
+        assertTrue(logText("mapper").contains("disk mapped=" + MAPPINGS + " "));
+        return true;
+    }
 
+    @Test
+    void driverMapsSharedPagesOnOurVmmAndSeesAPlainDiskOnQemu() throws Exception {
+        if (!startMapper()) {
+            return;
+        }
         operator.out("snapshot create mapper --name mapped");
         vms.add("mapper-2");
         operator.out("run --from mapped --name mapper-2 --host node-1");
@@ -149,6 +161,41 @@ class PortableSharingTest {
         assertShared("mapper", "mapper-2");
         removeVms();
         operator.out("snapshot rm mapped");
+    }
+
+    /** With three hosts and two replicas, each host must fetch some of the mapped chunks. */
+    @Test
+    @Tag("soak")
+    void mappingsSurviveMissingChunksANodeRestartAndSleep(@TempDir Path data) throws Exception {
+        Operator ofPair = operator;
+        try (LocalCluster nodes = new LocalCluster(data)) {
+            int ports = LocalCluster.freePortBase(3);
+            for (int i = 1; i <= 3; i++) {
+                nodes.add(i, ports);
+            }
+            nodes.form(PortableNodes.LIMIT_MS);
+            operator = new Operator(nodes, nodes.members().get(0));
+            importRandom(IMAGE, 8);
+            if (!startMapper()) {
+                return;
+            }
+            System.out.println(operator.out("migrate mapper --to node-3"));
+            awaitVerified("mapper");
+            operator.out("snapshot create mapper --name mapped");
+
+            LocalCluster.Member third = nodes.members().get(2);
+            LocalCluster.killNode(third);
+            nodes.start(third);
+            nodes.awaitState(third, "member", PortableNodes.LIMIT_MS);
+            operator.await("/vms/mapper", "state", "running");
+            operator.out("run --from mapped --name mapper-2 --host node-3");
+            operator.out("sleep mapper-2");
+            operator.out("wake mapper-2");
+            awaitVerified("mapper-2");
+            assertShared("mapper", "mapper-2");
+        } finally {
+            operator = ofPair;
+        }
     }
 
     private void runLinux(String vm, String rest) throws Exception {
