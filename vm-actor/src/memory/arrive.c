@@ -50,6 +50,10 @@ struct arrival {
   pthread_t thread;
 };
 
+static bool mergeable;
+
+void arrival_merge(void) { mergeable = true; }
+
 static void map_pieces(struct arrival *a, uint32_t first, uint32_t end) {
   size_t at = (size_t)first << a->shift;
   size_t length = (end == a->pieces ? a->bytes : (size_t)end << a->shift) - at;
@@ -61,6 +65,7 @@ static void map_pieces(struct arrival *a, uint32_t first, uint32_t end) {
     perror("cannot map the guest's memory (is vm.max_map_count below 65530?)");
     _exit(1);
   }
+  if (mergeable) syscall(SYS_madvise, a->ram + at, length, MADV_MERGEABLE);
   memset(a->state + first, MAPPED, end - first);
 }
 

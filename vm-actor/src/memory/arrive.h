@@ -14,6 +14,9 @@ struct arrival *arrival_begin(char *ram, size_t bytes, const char *base, const c
 /* Like arrival_begin(), for a DAX window. `list` is as for window_open(). */
 struct arrival *arrival_begin_window(char *memory, size_t bytes, const char *list, const char *here, const char *wanted, int once);
 
+/* Lets KSM merge the RAM that this process loads. Call it before arrival_begin. */
+void arrival_merge(void);
+
 /* Whether all pieces are mapped and loading has finished. */
 int arrival_is_whole(struct arrival *arrival);
 

@@ -10,6 +10,8 @@
  *   lists as one. With STARDUST_WINDOW_HERE and STARDUST_WINDOW_WANTED, they are loaded lazily.
  * - To free a ballooned page, QEMU punches a hole in the RAM's file and gives up if that fails. A clone's base must not change, so
  *   the hole is skipped and only the clone's private copy of the page is dropped.
+ * - QEMU offers all its memory to KSM. That is ignored, and only with STARDUST_MERGE is the RAM mergeable. KSM merges only private
+ *   pages, so RAM without a base is then anonymous memory, which the worker treats like a clone's.
  * - QEMU's user network lets a guest reach the host's loopback address, where the node listens, through the gateway address. All
  *   such connections and packets are blocked, except DNS queries.
  * - QEMU does not expose its dirty page log. The library sends the worker a userfaultfd, so that the kernel can track writes
@@ -59,7 +61,7 @@ static int ram_fd = -1;
 /* The mapping of the whole file, which starts with the boot RAM. */
 static char *ram;
 static size_t ram_bytes, boot_bytes;
-static int is_clone;
+static int is_clone, merges;
 
 static const char REGION_PATH[] = "/proc/self/stardust-ram/";
 
@@ -169,12 +171,21 @@ static void *map_ram(memory_mapper *real, void *at, size_t length, int protectio
         if (!at) return MAP_FAILED;
     flags |= MAP_FIXED | MAP_NORESERVE;
   }
-  void *mapped = real(at, bytes, protection, base ? (flags & ~MAP_TYPE) | MAP_PRIVATE : flags, ram_fd, 0);
+  merges = getenv("STARDUST_MERGE") != NULL;
+  is_clone = base || merges;
+  void *mapped = real(at, bytes, protection, is_clone ? (flags & ~MAP_TYPE) | MAP_PRIVATE : flags, ram_fd, 0);
   if (mapped == MAP_FAILED) return MAP_FAILED;
   ram = mapped;
   boot_bytes = length;
   ram_bytes = bytes;
-  is_clone = base != NULL;
+  /* A copy of an empty file's page would allocate that page too. The worker finds the RAM by its first page, which stays. */
+  int anonymous = MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED | MAP_NORESERVE;
+  if (merges && !base && real(ram + PAGE_BYTES, bytes - PAGE_BYTES, protection, anonymous, -1, 0) == MAP_FAILED) return MAP_FAILED;
+  if (merges) {
+    syscall(SYS_madvise, ram, bytes, MADV_MERGEABLE);
+    syscall(SYS_madvise, ram, bytes, MADV_NOHUGEPAGE);
+    arrival_merge();
+  }
   hand_over_watch();
     if (!map_window(real)) return MAP_FAILED;
   const char *here = getenv("STARDUST_HERE");
@@ -255,6 +266,7 @@ static int drop_where_base_is_zero(char *begin, char *end) {
    QEMU does not reveal whether the guest does, so a range that holds only zeros keeps them. Unplugged memory has no
    defined content. */
 int madvise(void *at, size_t length, int advice) {
+  if (advice == MADV_MERGEABLE || (merges && advice == MADV_HUGEPAGE)) return 0;
   char *begin = at;
   int of_clone = is_clone && (uintptr_t)begin - (uintptr_t)ram < ram_bytes;
   int unplugged = in_regions((uintptr_t)begin) && length > MAX_REPORTED_BYTES;

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.memory;
 
+import java.util.concurrent.atomic.AtomicLong;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.NativeBuffer;
@@ -54,7 +55,7 @@ public final class MemoryTier implements AutoCloseable {
     private NativeFile file;
     private CacheFile cache;
     private long generation;
-    private long usedBytes;
+    private final AtomicLong usedBytes = new AtomicLong();
     private String problem = "";
     private boolean closed;
 
@@ -131,7 +132,7 @@ public final class MemoryTier implements AutoCloseable {
         }
         int length = CacheFile.DATA_AT + chunk.rawLength();
         int bytes = (length + CacheFile.PAGE_BYTES - 1) & -CacheFile.PAGE_BYTES;
-        while (usedBytes + bytes > limitBytes || cached.size() == slots) {
+        while (usedBytes.get() + bytes > limitBytes || cached.size() == slots) {
             if (lastReadNs.isEmpty()) {
                 return;
             }
@@ -150,7 +151,7 @@ public final class MemoryTier implements AutoCloseable {
         file.write(CacheFile.slotAt(slots, slot), content.address(), length);
         cache.set(entry.getAsInt(), chunk.id(), ++generation, slot);
         usedSlots.set(slot);
-        usedBytes += bytes;
+        usedBytes.addAndGet(bytes);
         cached.put(chunk.id(), new Cached(entry.getAsInt(), slot, bytes));
         if (!pins.containsKey(chunk.id())) {
             lastReadNs.put(chunk.id(), System.nanoTime());
@@ -185,7 +186,7 @@ public final class MemoryTier implements AutoCloseable {
         Cached gone = cached.remove(id);
         cache.clear(gone.entry());
         usedSlots.clear(gone.slot());
-        usedBytes -= gone.bytes();
+        usedBytes.addAndGet(-gone.bytes());
         file.punchHole(CacheFile.slotAt(slots, gone.slot()), CacheFile.SLOT_BYTES);
     }
 
@@ -202,8 +203,7 @@ public final class MemoryTier implements AutoCloseable {
         return cached.containsKey(id);
     }
 
-    public synchronized long usedBytes() {
-        return usedBytes;
+    public long usedBytes() { return usedBytes.get();
     }
 
     public long limitBytes() {

@@ -17,10 +17,13 @@ public final class MappedMemory implements AutoCloseable {
     private static final int MAP_ANONYMOUS = 0x20;
     private static final int MAP_NORESERVE = 0x4000;
     private static final int MADV_DONTNEED = 4;
+    private static final int MADV_MERGEABLE = 12;
+    private static final int MADV_NOHUGEPAGE = 15;
 
     private final long address;
     private final long length;
     private boolean closed;
+    private volatile boolean mergeable;
 
     /** The JVM allocation on systems without mmap, otherwise 0. */
     private long allocation;
@@ -101,6 +104,18 @@ public final class MappedMemory implements AutoCloseable {
     private void overlay(long at, long bytes, int flags, int fd) {
         checkPart(at, bytes);
         mmap(address + at, bytes, PROT_READ | PROT_WRITE, flags | MAP_FIXED, fd, 0);
+        if (mergeable) {
+            allowMerging(at, bytes);
+        }
+    }
+
+    /** Lets KSM merge the private pages of a range and of all later overlays. Internal: not part of the supported API. */
+    public void allowMerging(long at, long bytes) {
+        checkPart(at, bytes);
+        mergeable = true;
+        Libc.check(Libc.C.madvise(address + at, bytes, MADV_MERGEABLE), "marking memory for KSM");
+        // KSM would split huge pages again. This fails only on a kernel that has none.
+        var unused = Libc.C.madvise(address + at, bytes, MADV_NOHUGEPAGE);
     }
 
     /** Frees the private pages of a range. Anonymous memory reads as zeros afterwards. */

@@ -34,11 +34,14 @@ public final class ForeignPages {
     /**
      * Finds the mapping of a file in another process.
      *
-     * @param file the file, mapped contiguously from offset 0
+     * @param file the file, mapped contiguously from offset 0; null for the memory file of a {@link PrivateRam}
      * @throws IOException if the process has not mapped the file
      */
     public static ForeignPages of(long pid, Path file, long sizeBytes) throws IOException {
-        return new ForeignPages(pid, find(pid, file.toRealPath().toString()), sizeBytes);
+        String name = file == null
+                ? "/memfd:" + GuestMemory.FILE_NAME + " (deleted)"
+                : file.toRealPath().toString();
+        return new ForeignPages(pid, find(pid, name), sizeBytes);
     }
 
     /** Returns the address at which a process has mapped the start of the file with that name. */

@@ -145,7 +145,7 @@ public final class GuestMemory implements AutoCloseable {
     public void beginAs(int fd) {
         long sizeBytes = sizeBytes();
         long found = Libc.check(Libc.C.lseek(fd, 0, SEEK_END), "reading the size of the guest's memory file");
-        if (found != sizeBytes || ram.file() < 0) {
+        if (found != sizeBytes || ram.backing instanceof BaseBacking) {
             throw new IllegalArgumentException("cannot map a file of " + found + " bytes as guest RAM of " + sizeBytes
                     + " bytes: the sizes must match, and the VM must not be a clone");
         }
@@ -192,6 +192,10 @@ public final class GuestMemory implements AutoCloseable {
         MemoryBlock[] more = Arrays.copyOf(blocks, blocks.length + 1);
         more[more.length - 1] = block;
         blocks = more;
+    }
+
+    public List<MemoryRegion> windows() {
+        return List.of(windows);
     }
 
     /** Lets devices read a window. The caller keeps ownership. */
@@ -452,11 +456,11 @@ public final class GuestMemory implements AutoCloseable {
     }
 
     /**
-     * Drops all private changes of RAM that is mapped from a base, which frees their host memory. Other RAM is
+     * Drops all private changes of RAM that has no memory file, which frees their host memory. Other RAM is
      * unchanged.
      */
     public void revert() {
-        if (ram.backing instanceof BaseBacking) {
+        if (ram.file() < 0) {
             ram.mapping.drop(GUARD_BYTES, sizeBytes());
         }
     }

@@ -142,6 +142,7 @@ final class MaintenanceCommands {
                                 + " dedup (on, off) controls background deduplication of guest writes, dedup-after is its delay in seconds,"
                                 + " and dedup-rate is its limit per host in MiB/s."
                                 + " overcommit (on, off) places VMs by their measured memory use."
+                                + " ksm (on, off) merges equal memory pages of VMs that start afterwards."
                                 + " cpu-baseline is the default CPU model of new VMs."
                                 + " host-secure-boot (on, off) makes Secure Boot require UEFI Secure Boot on the host.")
         private String name;

@@ -150,6 +150,10 @@ public final class HostTiers implements AutoCloseable {
         }
     }
 
+    MemoryTier memory() {
+        return memory;
+    }
+
     /** Returns the tiers of this host, fastest first. */
     public List<Tiers.Tier> status() {
         ChunkMover directories = store.mover();

@@ -190,8 +190,8 @@ public final class Member implements AutoCloseable {
         imageLoader = components.add(new ImageLoader(this));
         ImageServer.start(settings).ifPresent(components::add);
         storage.tiers().start();
-        memoryRuntime.start(components);
         guardian.awaitInventory();
+memoryRuntime.start(components);
     }
 
     private Set<String> hostsWithKeyStore() {

@@ -1,7 +1,15 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.scheduler.pressure.PressureHost;
+import dev.stardust.scheduler.pressure.PressureMonitor;
+import dev.stardust.vm.actor.HostActor;
+import java.io.IOException;
 import dev.stardust.cluster.protocol.ClusterMessage;
+import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.scheduler.pressure.UsePublisher;
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.memory.Ksm;
 import dev.stardust.vm.memory.MemoryMeter;
 import dev.stardust.vm.memory.VmMemory;
 import java.time.Duration;
@@ -10,6 +18,7 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
@@ -23,6 +32,7 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 public final class MemoryRuntime {
     private static final String NAME = "memory";
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
+    private static final long KSM_POLL_MS = 1_000;
 
     /** This many VMs always fit in one message. */
     private static final int VMS_PER_PAGE = 1_000;
@@ -34,13 +44,17 @@ public final class MemoryRuntime {
 
     private final Member member;
     private final MemoryMeter meter;
+    private final VmRuntime vms;
+private volatile ActorRef<HostActor.Command> hostActor;
+private volatile PressureMonitor pressure;
+private boolean ksmOn;
 
     MemoryRuntime(Member member, VmRuntime vms) {
-        this.member = member;
+        this.member = member; this.vms = vms;
         meter = new MemoryMeter(vms.workers());
     }
 
-    void spawn(ActorContext<?> context) {
+    void spawn(ActorContext<?> context, ActorRef<HostActor.Command> host) { hostActor = host;
         context.spawn(
                 Behaviors.<Query>receiveMessage(query -> {
                     var unused = member.withFiles(() -> page(query.after())).thenAccept(query.replyTo()::tell);
@@ -49,12 +63,31 @@ public final class MemoryRuntime {
                 NAME);
     }
 
-    void start(Components components) {
+    /** Call it after {@link #spawn}. */
+void start(Components components) throws IOException {
+if (HostSystem.IS_LINUX) {
+PressureHost host = new PressureHost(member.identity().hostId(), member.catalog(), member.hostDesk(), message -> hostActor.tell(message), member.leader(), vms.workers(), member.keepers().events(), new HostCaches(member, vms));
+pressure = components.add(new PressureMonitor(host, meter, vms.starter().admission()));
+}
+        ScheduledExecutorService thread = Daemons.one("ksm");
+        components.add(thread::shutdownNow);
+        Daemons.every(thread, KSM_POLL_MS, "starting KSM", this::followKsmSetting);
         components.add(
-                new UsePublisher(member.identity().hostId(), member.catalog(), member.hostDesk(), meter, () -> ""));
+                new UsePublisher(member.identity().hostId(), member.catalog(), member.hostDesk(), meter, this::shortage));
     }
 
-    /** Measures this host. Blocks briefly. */
+    private void followKsmSetting() {
+        boolean on = ClusterSetting.KSM.isOn(member.catalog().now());
+        if (on && !ksmOn) {
+            member.keepers().events().add("cluster", "", Ksm.start());
+        }
+        ksmOn = on;
+    }
+
+    /** Returns why this host is short of memory, or an empty text. */
+public String shortage() { return pressure == null ? "" : pressure.shortage(); }
+
+/** Measures this host. Blocks briefly. */
     public MemoryMeter.Sample measure() {
         return meter.measureAll();
     }

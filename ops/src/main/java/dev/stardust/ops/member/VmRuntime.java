@@ -34,6 +34,7 @@ import dev.stardust.vm.persistence.MemoryHost;
 import dev.stardust.vm.persistence.PersistentMemories;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.sleep.SleepImage;
+import dev.stardust.vm.start.MachineStarter;
 import dev.stardust.vm.start.WorkerMove;
 import dev.stardust.vm.worker.WorkerLauncher;
 import dev.stardust.vm.worker.WorkerSettings;
@@ -158,6 +159,14 @@ final class VmRuntime {
 
     LocalDisks localDisks() {
         return new LocalDisks(vmHost, storage.chunks());
+    }
+
+    MachineStarter starter() {
+        return vmHost.starter();
+    }
+
+    LeftMemories leftMemories() {
+        return leftMemories;
     }
 
     Workers workers() {

@@ -51,13 +51,13 @@ public final class GuestGc {
      * One collection.
      *
      * @param started ISO 8601
-     * @param trigger manual, idle, snapshot, pack or migration
+     * @param trigger manual, idle, snapshot, pack, migration or pressure
      * @param beforeBytes the host memory that the guest's RAM used before
      * @param problem why the collection is incomplete, or empty
      */
     public record Summary(
             String started,
-            @OneOf({"manual", "idle", "snapshot", "pack", "migration"}) String trigger,
+            @OneOf({"manual", "idle", "snapshot", "pack", "migration", "pressure"}) String trigger,
             long beforeBytes,
             long afterBytes,
             long reclaimedBytes,

@@ -1,5 +1,6 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.chunk.store.StoreStats;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -244,16 +245,17 @@ final class ClusterRoutes {
                 entry.cpus(),
                 String.join(", ", view.hypervisors()),
                 switch (view.state()) {
-                    case ALIVE -> cutOff ? "last known state: a majority of the voters is unreachable" : remark(view);
+                    case ALIVE -> cutOff ? "last known state: a majority of the voters is unreachable" : remark(picture, view);
                     case STOPPED -> "its node was stopped; its VMs keep running" + drained;
                     case DEAD -> member.whyLost(view.id()).orElse("its lease ended") + drained;
                 });
     }
 
-    private static String remark(HostView view) {
+    private static String remark(Picture picture, HostView view) {
         if (view.diskFull()) {
             return view.drained() ? "drained; its disk is full" : "its disk is full";
         }
-        return view.drained() ? "drained" : "";
+        if (Overcommit.shortage(picture, view.id()).isPresent()) { return view.drained() ? "drained; short of memory" : "short of memory"; }
+return view.drained() ? "drained" : "";
     }
 }

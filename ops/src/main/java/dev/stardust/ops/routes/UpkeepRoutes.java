@@ -163,7 +163,7 @@ final class UpkeepRoutes {
 
     private CompletionStage<Setting> set(ClusterSetting setting, String value) {
         Op write = setting.set(value);
-        if (setting == ClusterSetting.OVERCOMMIT && value.equals("on")) {
+        if ((setting == ClusterSetting.OVERCOMMIT || setting == ClusterSetting.KSM) && value.equals("on")) {
             node.get().catalog().now().requireLevel(HostEntry.DENSITY_LEVEL);
         }
         return node.get()

@@ -3,8 +3,10 @@ package dev.stardust.scheduler.actor;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.scheduler.placement.Decision;
 import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.scheduler.placement.Placer;
 import dev.stardust.scheduler.placement.RebalancePlan;
 import dev.stardust.scheduler.placement.RebalancePlan.Candidate;
 import dev.stardust.vm.actor.DeviceReports;
@@ -127,6 +129,27 @@ public record Balance(HostDesk hosts) {
         });
         return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
                 .thenApply(done -> new Proposal(RebalancePlan.of(all, List.copyOf(measured.values()), most), staying));
+    }
+
+    /** Returns the host that a VM can migrate to unnoticed, or fails with the reason. Internal: not part of the supported API. */
+    public CompletionStage<String> otherHost(Picture picture, String name) {
+        String host = picture.placed(name).host();
+        VmEntry vm = picture.vms().get(name);
+        Placer others = new Placer(HostView.of(picture).stream()
+                .filter(view -> !view.id().equals(host))
+                .toList());
+        Optional<String> fixed = fixedBy(picture, vm);
+        if (fixed.isPresent()
+                || picture.vms().values().stream()
+                        .anyMatch(other -> name.equals(other.ruled().with()))) {
+            return CompletableFuture.failedStage(stays(fixed.orElse("another VM must run on its host")));
+        }
+        return measure(picture, vm, host, new Choice(0, false, Set.of())).thenApply(candidate -> {
+            if (others.place(candidate.demand()) instanceof Decision.Placed placed) {
+                return placed.hostId();
+            }
+            throw stays("no other host can take it");
+        });
     }
 
     /** Measures a VM. If the VM cannot be migrated now, the stage fails with the reason. */

@@ -4,6 +4,7 @@ import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.vm.actor.Care;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmRecord;
@@ -11,6 +12,7 @@ import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ContainerRules;
+import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.GcStats;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -65,6 +67,16 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
         return now.allHaveLevel(HostEntry.DENSITY_LEVEL)
                 ? now.goingTo(vm.name()).map(target -> "it is migrating. Try again when the migration has finished")
                 : Optional.of("a host runs an older Stardust version. Upgrade it first");
+    }
+
+    @Override
+    public boolean overcommits() {
+        return Overcommit.appliesTo(catalog.now(), host) && catalog.now().allHaveLevel(HostEntry.DENSITY_LEVEL);
+    }
+
+    @Override
+    public boolean mergesPages() {
+        return ClusterSetting.KSM.isOn(catalog.now());
     }
 
     private boolean isGuarded(VmRecord vm) {

@@ -57,6 +57,16 @@ public interface Care {
         return true;
     }
 
+    /** Returns whether the host is overcommitted, so that new guests need a balloon. */
+    default boolean overcommits() {
+        return false;
+    }
+
+    /** Returns whether the operator has turned KSM on. */
+    default boolean mergesPages() {
+        return false;
+    }
+
     /** Called when a VM has changed state. */
     default void changed(VmView vm) {}
 
@@ -70,8 +80,5 @@ public interface Care {
         return Optional.empty();
     }
 
-    /** Completes when the host has memory for a sleeping VM. If the stage fails, the VM stays asleep. */
-    default CompletionStage<?> admitWake(VmRecord vm) {
-        return CompletableFuture.completedStage(null);
-    }
+    
 }

@@ -59,7 +59,7 @@ record GuestDemand(String vm, Need need, Consumer<String> refuse) {
             return new GuestDemand(m.vm(), Need.RUNNING, why -> m.replyTo().tell(ConsolePart.failed(why)));
         }
         if (request instanceof GcRequest m) {
-            return GcRequestHandler.IDLE.equals(m.trigger())
+            return GcRequestHandler.IDLE.equals(m.trigger()) || PressureRequest.GC_TRIGGER.equals(m.trigger())
                     ? settled(m.vm())
                     : new GuestDemand(m.vm(), Need.RUNNING, why -> m.replyTo()
                             .tell(GcSequence.failed(m.vm(), new ClusterException(ErrorCode.CONFLICT, why), null)));

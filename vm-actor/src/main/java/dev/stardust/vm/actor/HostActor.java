@@ -261,6 +261,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                         SaveBase.class,
                         m -> handled(() -> snapshotRequests.handle(m, vms.get(m.vm()), running(m.vm()))))
                 .onMessage(MemoryRequest.class, m -> handled(() -> memoryRequests.handle(m, vms.get(m.vm()))))
+                .onMessage(PressureRequest.class, m -> handled(() -> memoryRequests.handle(m, vms, this::running)))
                 .onMessage(SetBalloon.class, this::onSetBalloon)
                 .onMessage(DeviceFaulted.class, this::onDeviceFaulted)
                 .onMessage(GcRequest.class, m -> handled(() -> gcRequests.handle(m)))

@@ -336,6 +336,13 @@ public final class LeftMemories implements AutoCloseable {
         }
     }
 
+    /** Deletes all cached memories, which frees their page cache. Internal: not part of the supported API. */
+    public synchronized void clear() throws IOException {
+        for (Path file : newestFirst()) {
+            Files.delete(file);
+        }
+    }
+
     /** Excludes holes, such as the VM's unused memory headroom. */
     private static long dataBytes(Path path) throws IOException {
         try (NativeFile file = NativeFile.openRead(path)) {

@@ -176,6 +176,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     /** Sets the VM policy and enables volume replication. */
     public void lookedAfterBy(Care rules, Replicas copies) {
         care = rules;
+        requests.mergePagesIf(rules::mergesPages);
         replicas = Optional.of(copies.replicator());
     }
 
@@ -241,6 +242,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                     VmRecord next = newer.isPresent() ? changed(record, newer.get()) : record;
                     next = next.withSpec(
                             requests.windows().assign(BootHardware.assign(next.spec(), care.allowsHotplug())));
+                    next = care.overcommits() ? next.withSpec(BootHardware.elastic(next.spec())) : next;
                     discardDetached(next.spec());
                     VmRecord begun = boots.begin(fresh ? BootKey.of(next.spec(), hypervisors) : Optional.empty(), next);
                     disks.prefetch(begun.spec());
@@ -472,6 +474,11 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                 }
             }
         });
+    }
+
+    /** Internal: not part of the supported API. */
+    public MachineStarter starter() {
+        return starter;
     }
 
     /** Destroys the spare guests. VMs keep running. */

@@ -13,8 +13,12 @@ import dev.stardust.vm.spec.StoredSave;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 
 /** Handles client requests for the persistent memory and the balloon of a host's VMs. Runs on the thread of {@link HostActor}. */
 record MemoryRequestHandler(VmHost host, GuestAgents agents) {
@@ -22,6 +26,9 @@ record MemoryRequestHandler(VmHost host, GuestAgents agents) {
 
     /** After this time, a guest that hangs or still boots is saved or shown as it is. */
     private static final Duration SYNC_TIMEOUT = Duration.ofSeconds(3);
+
+    /** A guest keeps this much available memory when its host inflates the balloon. */
+    private static final long KEPT_BYTES = 48 << 20;
 
     /** {@code vm} is null if the host does not have the VM. */
     void handle(MemoryRequest request, HostActor.HostedVm vm) {
@@ -35,6 +42,58 @@ record MemoryRequestHandler(VmHost host, GuestAgents agents) {
                         null,
                         null))
                 .thenAccept(request.replyTo()::tell);
+    }
+
+    void handle(
+            PressureRequest request,
+            Map<String, HostActor.HostedVm> vms,
+            Function<String, Optional<RemoteMachine>> running) {
+        if (request instanceof PressureRequest.Survey m) {
+            m.reply()
+                    .accept(vms.values().stream()
+                            .map(vm -> new PressureRequest.Vm(
+                                    vm.view(), vm.record().spec()))
+                            .toList());
+        } else if (request instanceof PressureRequest.Balloon m) {
+            running.apply(m.vm())
+                    .map(machine -> setElasticBalloon(vms.get(m.vm()).record().spec(), machine, m.inflate()))
+                    .orElseGet(() -> CompletableFuture.failedStage(
+                            new ClusterException(ErrorCode.CONFLICT, "it is not running")))
+                    .whenComplete((done, failure) -> m.reply()
+                            .accept(failure == null ? VmReply.done(m.vm()) : HostDesk.failed(m.vm(), failure)));
+        }
+    }
+
+    private CompletionStage<Void> setElasticBalloon(ResolvedSpec spec, RemoteMachine machine, boolean inflate) {
+        long withheld = withheldBytes(spec);
+        if (!inflate) {
+            return machine.tell(DeviceKinds.BALLOON, withheld);
+        }
+        return agents.metrics(spec.name())
+                .toCompletableFuture()
+                .orTimeout(SYNC_TIMEOUT.toSeconds(), TimeUnit.SECONDS)
+                .thenCompose(guest -> {
+                    // The balloon holds only boot RAM, and the guest may report any number.
+                    long most = ((long) spec.extras().hardware().bootMemoryMib() << 20) - withheld;
+                    long available =
+                            Math.max(KEPT_BYTES, Math.min(most, guest.getOrDefault("memory_available_bytes", 0L)));
+                    return machine.tell(DeviceKinds.BALLOON, withheld + ((available - KEPT_BYTES) >> 20 << 20));
+                });
+    }
+
+    /** Returns the memory by which the VM was shrunk below its size at boot. The balloon always holds it. */
+    private static long withheldBytes(ResolvedSpec spec) {
+        Hardware hardware = spec.extras().hardware();
+        return hardware == null
+                ? 0
+                : Math.max(
+                                0L,
+                                hardware.bootMemoryMib()
+                                        - spec.extras()
+                                                .shape()
+                                                .memoryPerNode(spec.memoryMib())
+                                                .get(0))
+                        << 20;
     }
 
     private CompletionStage<MemoryRequest.Response> perform(MemoryRequest request, HostActor.HostedVm vm) {
@@ -94,17 +153,7 @@ record MemoryRequestHandler(VmHost host, GuestAgents agents) {
                             + " MiB: choose a smaller size"));
         }
         if (spec.extras().persistentMemory() == null) {
-            // The balloon also holds the memory by which the VM was shrunk below its size at boot.
-            long withheldMib = hardware == null
-                    ? 0
-                    : Math.max(
-                            0,
-                            hardware.bootMemoryMib()
-                                    - spec.extras()
-                                            .shape()
-                                            .memoryPerNode(spec.memoryMib())
-                                            .get(0));
-            return machine.tell(DeviceKinds.BALLOON, bytes + (withheldMib << 20));
+            return machine.tell(DeviceKinds.BALLOON, bytes + withheldBytes(spec));
         }
         return sync(machine.name())
                 .thenCompose(synced -> host.persistentMemories().orElseThrow().setBalloon(machine, bytes))

@@ -72,6 +72,9 @@ final class ReconfigureHandler {
         if (request instanceof HostActor.AutoRestart m) {
             return changing.containsKey(m.vm());
         }
+        if (request instanceof PressureRequest.Balloon m) {
+            return refuses(m.vm(), m.reply());
+        }
         if (request instanceof HostActor.SetBalloon m) {
             return refuses(m.vm(), m.replyTo()::tell);
         }

@@ -156,7 +156,7 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
         }
         RemoteMachine machine;
         try {
-            host.care().admitWake(vm).toCompletableFuture().join();
+            host.starter().admitWake(vm.spec()).toCompletableFuture().join();
             host.replicas().ifPresent(replicas -> replicas.resume(vm.spec(), vm.epoch()));
             machine = host.hibernation().wake(host.placed(vm, null), source -> host.start(vm, source));
         } catch (IOException | RuntimeException e) {

@@ -32,7 +32,9 @@ public enum ClusterSetting {
     /** The MiB per second that each host deduplicates at most. */
     DEDUP_RATE("8", "[1-9][0-9]{0,3}", "a number of MiB per second from 1 to 9999"),
     /** Whether placement counts the measured memory use of VMs instead of their configured size. */
-    OVERCOMMIT("off", "on|off", "on or off");
+    OVERCOMMIT("off", "on|off", "on or off"),
+    /** Whether the kernel merges equal memory pages of the VMs that start from now on. */
+    KSM("off", "on|off", "on or off");
 
     private final String usual;
     private final String values;

@@ -230,6 +230,9 @@ public record HostEntry(
                 return Optional.of("runs " + system + ", but the VM's hotplug settings require a Linux host");
             }
         }
+        if (spec.extras().hardware() != null && spec.extras().hardware().elastic() && level < DENSITY_LEVEL) {
+            return Optional.of("runs an older Stardust without overcommit");
+        }
         if (spec.extras().setsDedup() && level < STORAGE_LEVEL) {
             return Optional.of("runs an older Stardust without deduplication");
         }

@@ -36,7 +36,8 @@ final class Balloon implements DeviceKind {
     @Override
     public QemuPart ofQemu(JsonNode settings, DeviceSetup setup) {
         long all = setup.memoryBytes();
-        return QemuPart.of(name(), "-device", "virtio-balloon-pci,id=balloon,free-page-reporting=on")
+        String deflation = settings.equals(DeviceKinds.ELASTIC) ? ",deflate-on-oom=on" : "";
+        return QemuPart.of(name(), "-device", "virtio-balloon-pci,id=balloon,free-page-reporting=on" + deflation)
                 .told((monitor, numbers) -> {
                     if (numbers[0] < 0 || numbers[0] >= all) {
                         throw new MachineException("cannot set a balloon of " + numbers[0] + " bytes in a machine of "

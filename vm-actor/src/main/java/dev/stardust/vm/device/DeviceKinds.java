@@ -19,6 +19,9 @@ public final class DeviceKinds {
     /** The settings of a device that the host added for its own use. */
     public static final JsonNode IMPLICIT = TextNode.valueOf("implicit");
 
+    /** The settings of the balloon that an overcommitted host adds. Internal: not part of the supported API. */
+    public static final JsonNode ELASTIC = TextNode.valueOf("elastic");
+
     private DeviceKinds() {}
 
     /** Looks up a kind by its name in reports. */

@@ -43,6 +43,18 @@ public final class BootHardware {
         return spec.withHardware(wanted && isPossible(spec) ? of(spec) : null);
     }
 
+    /** Adds the balloon of an overcommitted host to a VM that boots, unless the user controls the VM's balloon. */
+    public static ResolvedSpec elastic(ResolvedSpec spec) {
+        Hardware hardware = spec.extras().hardware();
+        return hardware == null
+                        || !StartSource.of(spec).isColdBoot()
+                        || spec.extras().persistentMemory() != null
+                        || hardware.layout().slots().size() == MachineLayout.SLOTS
+                        || hardware.layout().slots().containsKey(DeviceKinds.BALLOON)
+                ? spec
+                : spec.withHardware(hardware.withElasticBalloon());
+    }
+
     static boolean isPossible(ResolvedSpec spec) {
         return spec.linux() != null && HostSystem.IS_LINUX && !spec.hypervisor().has(Capability.HOST_KERNEL);
     }

@@ -7,6 +7,8 @@ import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.WorkerException;
 import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
+import java.lang.management.ThreadMXBean;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -25,6 +27,7 @@ import java.util.stream.Collectors;
  * a small share of one CPU allows. One scan covers all VMs of a worker. Thread-safe.
  */
 public final class MemoryMeter {
+    private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
     private static final long FRESH_NS = TimeUnit.SECONDS.toNanos(1);
 
     /** Scans of unchanged processes get one part in this many of the time. */
@@ -155,14 +158,15 @@ public final class MemoryMeter {
         long nowNs = System.nanoTime();
         creditNs = Math.min(MAX_CREDIT_NS, creditNs + (nowNs - creditAtNs) / TIME_DIVISOR);
         creditAtNs = nowNs;
+        long startNs = THREADS.getCurrentThreadCpuTime();
         for (Target target : List.copyOf(scans.keySet())) {
-            if (System.nanoTime() - nowNs >= creditNs
+            if (THREADS.getCurrentThreadCpuTime() - startNs >= creditNs
                     || nowNs - scans.get(target).atNs() < FRESH_NS) {
                 break;
             }
             rescan(target);
         }
-        creditNs -= System.nanoTime() - nowNs;
+        creditNs -= THREADS.getCurrentThreadCpuTime() - startNs;
     }
 
     private void rescan(Target target) {

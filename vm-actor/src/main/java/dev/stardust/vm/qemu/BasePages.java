@@ -24,6 +24,7 @@ final class BasePages {
     /**
      * Attaches to a running QEMU.
      *
+     * @param base null if the RAM started empty
      * @param view a private mapping of the base in this process
      */
     BasePages(Path base, GuestMemory view, long pid) throws IOException {

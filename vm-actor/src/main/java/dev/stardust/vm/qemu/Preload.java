@@ -20,6 +20,9 @@ final class Preload {
     /** The path under which QEMU maps the DAX window. No such file exists. */
     static final String WINDOW_PATH = "/proc/self/stardust-window";
 
+    /** The variable that lets KSM merge the guest's RAM. */
+    static final String MERGE = "STARDUST_MERGE";
+
     private Preload() {}
 
     /** Returns the path under which QEMU maps the RAM's file from that offset. No such file exists. */

@@ -12,8 +12,15 @@ import java.util.function.LongConsumer;
  * @param hasher hashes pages for dirty tracking
  * @param files the Landlock rules for QEMU, or null to inherit this process's access
  * @param afterStart receives the pid once the machine's final QEMU process runs
+ * @param mergesPages whether KSM may merge the guest's pages
  */
-public record QemuHost(Accelerator accelerator, PageHasher hasher, Landlock files, LongConsumer afterStart) {
+public record QemuHost(
+        Accelerator accelerator, PageHasher hasher, Landlock files, LongConsumer afterStart, boolean mergesPages) {
     /** The page size used for hashing. */
     static final int PAGE_BYTES = DirtyBitmap.PAGE_SIZE;
+
+    /** Creates the settings for a guest whose pages are never merged. */
+    public QemuHost(Accelerator accelerator, PageHasher hasher, Landlock files, LongConsumer afterStart) {
+        this(accelerator, hasher, files, afterStart, false);
+    }
 }

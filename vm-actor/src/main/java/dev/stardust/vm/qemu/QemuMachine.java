@@ -186,7 +186,7 @@ public final class QemuMachine implements ExtensibleMachine, ChildProcess {
             doResume();
             inHandover = false;
         });
-        if (spec.machine().base() != null) {
+        if (spec.machine().base() != null || parts.host().mergesPages()) {
             // Asynchronous, because the migration's commit waits for this thread.
             var unused = life.submit("release the memory of", () -> {
                 if (life.running() && dirty == null) {

@@ -17,6 +17,7 @@ import dev.stardust.hypervisor.memory.ForeignWrites;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.memory.MemoryBlock;
 import dev.stardust.hypervisor.memory.MemoryLayout;
+import dev.stardust.hypervisor.memory.PrivateRam;
 import dev.stardust.hypervisor.nbd.NbdExport;
 import dev.stardust.hypervisor.nbd.NbdServer;
 import dev.stardust.hypervisor.platform.SerialLog;
@@ -107,7 +108,7 @@ final class QemuParts {
             begin(false, () -> qemu.start(null, false, Map.of(), resources));
         } else if (spec.machine().base() == null) {
             memory = resources.add(GuestMemory.create(memoryLayout()));
-            begin(spec.machine().boot() == null, this::startShared);
+            begin(spec.machine().boot() == null, host.mergesPages() ? withoutMemoryFile() : this::startShared);
         }
     }
 
@@ -173,6 +174,23 @@ final class QemuParts {
 
     private void startShared() throws IOException {
         qemu.start(memory.path(), true, Preload.environment(spec.folder(), null, spec.window()), resources);
+    }
+
+    /** KSM merges only private pages, so the guest runs like a clone of an empty base. */
+    private Start withoutMemoryFile() {
+        String emptyFile = memory.path();
+        PrivateRam.convert(memory);
+        return () -> startPrivate(emptyFile, null);
+    }
+
+    private void startPrivate(String file, Path base) throws IOException {
+        Map<String, String> environment = Preload.environment(spec.folder(), base, spec.window());
+        if (host.mergesPages()) {
+            environment.put(Preload.MERGE, "1");
+        }
+        qemu.start(file, base == null, environment, resources);
+        basePages = new BasePages(base, memory, qemu.process().pid());
+        basePages.configure(spec.reachableBytes(), spec.discardsMemory());
     }
 
     /** Returns the properties that a saved state must match. */
@@ -291,11 +309,7 @@ final class QemuParts {
         if (memory == null && HostSystem.IS_LINUX) {
             Path base = spec.machine().base();
             memory = resources.add(GuestMemory.fromBase(base, memoryLayout()));
-            begin(meanwhile, () -> {
-                qemu.start(base.toString(), false, Preload.environment(spec.folder(), base, spec.window()), resources);
-                basePages = new BasePages(base, memory, qemu.process().pid());
-                basePages.configure(spec.reachableBytes(), spec.discardsMemory());
-            });
+            begin(meanwhile, () -> startPrivate(base.toString(), base));
         }
     }
 

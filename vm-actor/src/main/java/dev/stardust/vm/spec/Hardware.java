@@ -2,6 +2,7 @@ package dev.stardust.vm.spec;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.hypervisor.machine.MachineLayout;
+import dev.stardust.vm.device.DeviceKinds;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -18,6 +19,7 @@ import java.util.TreeMap;
  * @param offlineCpus vCPUs that are present, but do not count because the guest has taken them offline
  * @param folders the number in the virtio-fs tag of each host directory, by mount point
  * @param windowMib the size of the DAX window, or 0 if the guest reads its layers from the disk
+ * @param elastic whether the VM booted with a balloon that its host inflates under memory pressure
  */
 public record Hardware(
         int bootCpus,
@@ -25,7 +27,8 @@ public record Hardware(
         MachineLayout layout,
         List<Integer> offlineCpus,
         Map<String, Integer> folders,
-        @JsonInclude(JsonInclude.Include.NON_DEFAULT) int windowMib) {
+        @JsonInclude(JsonInclude.Include.NON_DEFAULT) int windowMib,
+        @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean elastic) {
     private static final int KERNEL_MIB = 80;
 
     public Hardware {
@@ -40,11 +43,11 @@ public record Hardware(
             MachineLayout layout,
             List<Integer> offlineCpus,
             Map<String, Integer> folders) {
-        this(bootCpus, bootMemoryMib, layout, offlineCpus, folders, 0);
+        this(bootCpus, bootMemoryMib, layout, offlineCpus, folders, 0, false);
     }
 
     public Hardware withWindowMib(int mib) {
-        return new Hardware(bootCpus, bootMemoryMib, layout, offlineCpus, folders, mib);
+        return new Hardware(bootCpus, bootMemoryMib, layout, offlineCpus, folders, mib, elastic);
     }
 
     /** Linux needs 1/64 of a window for page structures. They may take an eighth of the RAM that the kernel leaves. */
@@ -53,14 +56,19 @@ public record Hardware(
     }
 
     public Hardware withLayout(MachineLayout other) {
-        return new Hardware(bootCpus, bootMemoryMib, other, offlineCpus, folders, windowMib);
+        return new Hardware(bootCpus, bootMemoryMib, other, offlineCpus, folders, windowMib, elastic);
     }
 
     public Hardware withOfflineCpus(List<Integer> cpus) {
-        return new Hardware(bootCpus, bootMemoryMib, layout, cpus, folders, windowMib);
+        return new Hardware(bootCpus, bootMemoryMib, layout, cpus, folders, windowMib, elastic);
     }
 
     public Hardware withFolders(Map<String, Integer> numbers) {
-        return new Hardware(bootCpus, bootMemoryMib, layout, offlineCpus, numbers, windowMib);
+        return new Hardware(bootCpus, bootMemoryMib, layout, offlineCpus, numbers, windowMib, elastic);
+    }
+
+    public Hardware withElasticBalloon() {
+        return new Hardware(
+                bootCpus, bootMemoryMib, layout.withDevice(DeviceKinds.BALLOON), offlineCpus, folders, windowMib, true);
     }
 }

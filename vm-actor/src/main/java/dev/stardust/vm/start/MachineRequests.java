@@ -17,6 +17,7 @@ import dev.stardust.vm.driver.DaxWindow;
 import dev.stardust.vm.driver.Driver;
 import dev.stardust.vm.folder.HostFolders;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.memory.Ksm;
 import dev.stardust.vm.persistence.PersistentDevice;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Hardware;
@@ -36,6 +37,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 
 /**
  * Prepares everything that a worker needs for a VM's machine, and builds the request to create it: devices, networks,
@@ -58,6 +60,8 @@ public final class MachineRequests {
 
     /** The length of each VM's serial log when this node process last started the VM. */
     private final Map<String, Long> logBegins = new ConcurrentHashMap<>();
+
+    private volatile BooleanSupplier mergesPages = () -> false;
 
     /** How saved memory that is not on this host yet is fetched. */
     enum Loading {
@@ -88,6 +92,11 @@ public final class MachineRequests {
         this.containers = new ContainerLauncher(data);
     }
 
+    /** Sets whether KSM is on when a machine is created. */
+    public void mergePagesIf(BooleanSupplier setting) {
+        mergesPages = setting;
+    }
+
     CreateMachine prepare(PlacedVm vm, StartSource source, Loading loading) throws IOException {
         ResolvedSpec spec = vm.spec();
         requireSupported(spec, source);
@@ -105,7 +114,7 @@ public final class MachineRequests {
             networks.attach(spec, index, driver);
         }
         if (driver.has(Capability.HOST_KERNEL)) {
-            return request(vm, null, null, disks.prepare(spec, folder), null, devices(spec), "");
+            return request(vm, null, null, disks.prepare(spec, folder), null, devices(spec), "", false);
         }
         folders.serve(folder, spec.extras().folders());
         try {
@@ -118,7 +127,8 @@ public final class MachineRequests {
                     disks.prepare(spec, folder),
                     windows.prepare(spec, loading == Loading.LAZY || !(source instanceof StartSource.Restore)),
                     devices,
-                    source instanceof StartSource.IncomingMigration migration ? migration.tag() : "");
+                    source instanceof StartSource.IncomingMigration migration ? migration.tag() : "",
+                    mergesPages() && Ksm.suits(spec));
         } catch (IOException | RuntimeException e) {
             folders.stop(folder);
             throw e;
@@ -152,11 +162,19 @@ public final class MachineRequests {
 
     /** Describes the hardware of a VM whose files and networks exist, without changing them. */
     public CreateMachine describe(PlacedVm vm) throws IOException {
-        return request(vm, null, null, disks.describe(vm.spec()), windows.describe(vm.spec()), devices(vm.spec()), "");
+        return request(
+                vm, null, null, disks.describe(vm.spec()), windows.describe(vm.spec()), devices(vm.spec()), "", false);
     }
 
     private CreateMachine request(
-            PlacedVm vm, Boot boot, String base, List<DiskFiles> files, DaxWindow window, Devices devices, String tag) {
+            PlacedVm vm,
+            Boot boot,
+            String base,
+            List<DiskFiles> files,
+            DaxWindow window,
+            Devices devices,
+            String tag,
+            boolean ksm) {
         ResolvedSpec spec = vm.spec();
         Hardware hardware = spec.extras().hardware();
         ResolvedSpec atBoot = hardware == null ? spec : spec.sized(hardware.bootCpus(), hardware.bootMemoryMib());
@@ -175,7 +193,8 @@ public final class MachineRequests {
                 persistentBlock(spec),
                 hardware == null ? null : hardware.layout(),
                 window,
-                spec.hypervisor() == Hypervisor.CONTAINER);
+                spec.hypervisor() == Hypervisor.CONTAINER,
+                ksm ? true : null);
     }
 
     private PersistentBlock persistentBlock(ResolvedSpec spec) {
@@ -240,7 +259,7 @@ public final class MachineRequests {
         }
         Hardware hardware = spec.extras().hardware();
         if (hardware != null && hardware.layout().slots().containsKey(DeviceKinds.BALLOON)) {
-            made.putIfAbsent(DeviceKinds.BALLOON, DeviceKinds.IMPLICIT);
+            made.putIfAbsent(DeviceKinds.BALLOON, hardware.elastic() ? DeviceKinds.ELASTIC : DeviceKinds.IMPLICIT);
         }
         return new Devices(
                 networks.describe(spec, hypervisors.choose(spec).driver()),
@@ -271,6 +290,10 @@ public final class MachineRequests {
 
     public DaxWindows windows() {
         return windows;
+    }
+
+    boolean mergesPages() {
+        return mergesPages.getAsBoolean();
     }
 
     BootFiles bootFiles() {

@@ -1,5 +1,7 @@
 package dev.stardust.vm.start;
 
+import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.memory.Admission;
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.libc.HostSystem;
@@ -35,7 +37,8 @@ public final class MachineStarter implements AutoCloseable {
     private final AsyncPermits starts =
             new AsyncPermits(STARTS_PER_PROCESSOR * Runtime.getRuntime().availableProcessors());
 
-    private final MachineRequests requests;
+    private final Admission admission = new Admission();
+private final MachineRequests requests;
     private final SavedMemories memories;
     private final VmDirectories directories;
     private final HypervisorChoice hypervisors;
@@ -89,7 +92,7 @@ public final class MachineStarter implements AutoCloseable {
 
     private CompletionStage<RemoteMachine> boot(PlacedVm vm, StartSource source) {
         return starts.run(() -> {
-            CompletionStage<RemoteMachine> booted = createAndRun(vm, source);
+            CompletionStage<RemoteMachine> booted = admission.await(0).thenCompose(admitted -> createAndRun(vm, source));
             return booted.exceptionally(failure -> null)
                     .thenCompose(finished -> releaseBootFiles(vm.name()))
                     .thenCompose(released -> booted)
@@ -150,6 +153,7 @@ public final class MachineStarter implements AutoCloseable {
         boolean eligible = source.isCachedBoot()
                 && hypervisors.emulates(spec)
                 && !spec.strict()
+                && !requests.mergesPages() // A spare may be mergeable although this VM must not be.
                 && spec.hostPorts().isEmpty()
                 && bootCache.isAutoRemoved(vm.name())
                 && vm.permit().get() == null;
@@ -181,7 +185,7 @@ public final class MachineStarter implements AutoCloseable {
 
     /** Creates a machine on the saved memory, loads the device state and runs it. */
     CompletionStage<RemoteMachine> resume(PlacedVm vm, Restore source, Loading loading) {
-        return starts.run(() -> createWaiting(vm, source, loading)
+        return starts.run(() -> admission.await(0).thenCompose(admitted -> createWaiting(vm, source, loading))
                 .thenCompose(machine -> loadStateAndRun(machine, vm.spec(), source.saved())));
     }
 
@@ -224,6 +228,18 @@ public final class MachineStarter implements AutoCloseable {
     /** Notes that a VM has left this host, which may cause a spare guest to be prepared. */
     public void vmRemoved(String vm) {
         spares.vmRemoved(vm);
+    }
+
+    public Admission admission() { return admission; }
+
+/** Completes when the host has memory for a sleeping VM. An encrypted host loads all of its memory at once. */
+public CompletionStage<Void> admitWake(ResolvedSpec vm) {
+return admission.await(DataLayout.isEncrypted(directories.root().getParent()) ? (long) vm.memoryMib() << 20 : 0);
+}
+
+/** Frees the memory of the spare guests. */
+    public void dropSpares() {
+        spares.dropAll();
     }
 
     /** Destroys the spare guests. VMs keep running. */

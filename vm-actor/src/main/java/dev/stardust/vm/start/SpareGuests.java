@@ -137,6 +137,11 @@ final class SpareGuests<M> implements AutoCloseable {
         }
     }
 
+    /** Destroys the waiting spare guests, but allows new ones. */
+    synchronized void dropAll() {
+        Map.copyOf(waiting).forEach(this::drop);
+    }
+
     private CompletableFuture<Void> end(Spare<M> spare) {
         return spare.machine()
                 .handle((machine, failure) -> spare.name())

@@ -33,6 +33,8 @@ public final class ArrivingRam implements Arrival {
 
         long arrival_begin_window(long memory, long bytes, byte[] list, byte[] here, byte[] wanted, int once);
 
+        void arrival_merge();
+
         int arrival_is_whole(long arrival);
 
         void arrival_end(long arrival);
@@ -42,14 +44,19 @@ public final class ArrivingRam implements Arrival {
     private long arrival;
 
     /** @param once whether the process then gives up the right to create another userfaultfd */
-    ArrivingRam(GuestMemory memory, Path base, Path folder, boolean once) throws IOException {
-        this(loaded -> loaded.arrival_begin(
-                memory.address(),
-                memory.sizeBytes(),
-                text(base),
-                text(ArrivingFile.here(base)),
-                text(ArrivingFile.wanted(folder)),
-                once ? 1 : 0));
+    ArrivingRam(GuestMemory memory, Path base, Path folder, boolean once, boolean merges) throws IOException {
+        this(loaded -> {
+            if (merges) {
+                loaded.arrival_merge();
+            }
+            return loaded.arrival_begin(
+                    memory.address(),
+                    memory.sizeBytes(),
+                    text(base),
+                    text(ArrivingFile.here(base)),
+                    text(ArrivingFile.wanted(folder)),
+                    once ? 1 : 0);
+        });
     }
 
     ArrivingRam(SharedWindow memory, DaxWindow files, Path folder, boolean once) throws IOException {

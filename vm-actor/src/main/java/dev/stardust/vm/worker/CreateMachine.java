@@ -34,6 +34,7 @@ import java.util.stream.IntStream;
  *     without a slot is opened but not attached
  * @param window its DAX window, or null
  * @param container whether the machine is a container, whose shim the node starts
+ * @param ksm true if KSM may merge the guest's pages, otherwise null
  */
 public record CreateMachine(
         String vm,
@@ -50,7 +51,8 @@ public record CreateMachine(
         @JsonInclude(JsonInclude.Include.NON_NULL) PersistentBlock persistent,
         @JsonInclude(JsonInclude.Include.NON_NULL) MachineLayout layout,
         @JsonInclude(JsonInclude.Include.NON_NULL) DaxWindow window,
-        @JsonInclude(JsonInclude.Include.NON_DEFAULT) @JsonSetter(nulls = Nulls.AS_EMPTY) boolean container) {
+        @JsonInclude(JsonInclude.Include.NON_DEFAULT) @JsonSetter(nulls = Nulls.AS_EMPTY) boolean container,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean ksm) {
     /** The name of the console socket, in the same directory as the serial log. */
     public static final String CONSOLE = "console.sock";
 
@@ -102,7 +104,8 @@ public record CreateMachine(
                 persistent,
                 layout,
                 null,
-                false);
+                false,
+                null);
     }
 
     /** Creates a request with fixed hardware. */
@@ -170,7 +173,12 @@ public record CreateMachine(
                 persistent,
                 layout,
                 window,
-                container);
+                container,
+                ksm);
+    }
+
+    boolean mergesPages() {
+        return Boolean.TRUE.equals(ksm);
     }
 
     static String checkedTag(String tag) {
@@ -234,7 +242,8 @@ public record CreateMachine(
                 persistent,
                 newLayout,
                 window,
-                container);
+                container,
+                ksm);
     }
 
     /** Whether the base or the DAX window is loaded lazily, which requires a dedicated worker. */

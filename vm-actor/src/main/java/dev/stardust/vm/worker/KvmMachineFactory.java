@@ -9,6 +9,7 @@ import dev.stardust.hypervisor.machine.KvmMachine;
 import dev.stardust.hypervisor.machine.MachineListener;
 import dev.stardust.hypervisor.machine.ReadyCores;
 import dev.stardust.hypervisor.machine.Resources;
+import dev.stardust.hypervisor.memory.PrivateRam;
 import dev.stardust.hypervisor.memory.SharedWindow;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.hypervisor.virtio.net.NetDevice;
@@ -35,6 +36,9 @@ final class KvmMachineFactory implements MachineFactory, DeviceMaker<DevicePart>
     @Override
     public BuiltMachine create(CreateMachine spec, MachineListener listener, EventSink events) throws IOException {
         BuiltMachine built = build(spec, listener, events);
+        if (spec.mergesPages()) {
+            allowMerging((KvmMachine) built.machine());
+        }
         if (spec.persistent() != null) {
             addMemory((KvmMachine) built.machine(), spec.persistent());
         }
@@ -42,6 +46,15 @@ final class KvmMachineFactory implements MachineFactory, DeviceMaker<DevicePart>
             awaitPages((KvmMachine) built.machine(), spec);
         }
         return built;
+    }
+
+    private static void allowMerging(KvmMachine machine) {
+        try {
+            PrivateRam.allowMerging(machine.memory());
+        } catch (RuntimeException e) {
+            machine.destroy().toCompletableFuture().join();
+            throw e;
+        }
     }
 
     private BuiltMachine build(CreateMachine spec, MachineListener listener, EventSink events) throws IOException {
@@ -106,7 +119,8 @@ final class KvmMachineFactory implements MachineFactory, DeviceMaker<DevicePart>
     private static void awaitPages(KvmMachine machine, CreateMachine spec) throws IOException {
         try {
             machine.memory()
-                    .arrivesBy(new ArrivingRam(machine.memory(), Path.of(spec.base()), spec.folder(), isConfined()));
+                    .arrivesBy(new ArrivingRam(
+                            machine.memory(), Path.of(spec.base()), spec.folder(), isConfined(), spec.mergesPages()));
         } catch (IOException e) {
             machine.destroy().toCompletableFuture().join();
             throw e;

@@ -51,6 +51,7 @@ final class MachineOps implements AutoCloseable {
         this.extensions = new HashMap<>(extensions);
         this.extensions.putAll(HotplugOps.all());
         this.extensions.put(MemoryLocation.OPERATION, (args, vm, sink) -> MemoryLocation.report(vm.machine()));
+        this.extensions.put(Throttle.OPERATION, (args, vm, sink) -> Throttle.perform(vm));
         this.events = events;
         this.own = new HashMap<>(Map.ofEntries(
                 entry(Protocol.CREATE, body -> empty(create(body))),

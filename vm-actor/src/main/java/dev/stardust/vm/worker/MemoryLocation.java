@@ -51,9 +51,13 @@ public record MemoryLocation(List<Range> ranges, long child) {
 
     private static List<Range> ranges(LocalMachine machine) {
         List<MemoryBlock> added = machine instanceof ExtensibleMachine more ? more.addedMemory() : List.of();
-        return Stream.concat(machine.memory().blocks().stream(), added.stream())
+        Stream<Range> blocks = Stream.concat(machine.memory().blocks().stream(), added.stream())
                 .map(block -> new Range(block.address(), block.sizeBytes(), block.file()))
-                .distinct()
+                .distinct();
+        return Stream.concat(
+                        blocks,
+                        machine.memory().windows().stream()
+                                .map(window -> new Range(window.address(), window.sizeBytes(), -1)))
                 .toList();
     }
 }

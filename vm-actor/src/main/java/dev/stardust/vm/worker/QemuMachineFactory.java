@@ -46,7 +46,8 @@ final class QemuMachineFactory implements MachineFactory, DeviceMaker<QemuPart> 
                     spec.qemu(),
                     Blake3::hashPages,
                     confined && HostSystem.IS_LINUX ? WorkerFiles.ofQemu(spec) : null,
-                    afterStart);
+                    afterStart,
+                    spec.mergesPages());
             QemuSpec whole = new QemuSpec(
                     spec.machineSpec(),
                     parts.folder(),

@@ -1,0 +1,97 @@
+package dev.stardust.scheduler.pressure;
+
+import dev.stardust.cluster.membership.Hosts;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.migration.core.Attempt;
+import dev.stardust.scheduler.actor.Balance;
+import dev.stardust.scheduler.actor.Move;
+import dev.stardust.vm.actor.GcRequest;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.PressureRequest;
+import dev.stardust.vm.actor.SleepRequest;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.worker.Throttle;
+import java.time.Duration;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Function;
+/** Performs the steps of {@link PressureCore}, and reports them as events. No method blocks. */
+record Remedies(PressureHost host) {
+    /** These reasons are stored with a VM's state. A restarted node finds the VMs to resume by them. */
+    static final String WAITING = "waiting for host memory";
+
+    static final String IDLE = "idle while its host is short of memory";
+
+    private static final Duration TIMEOUT = Duration.ofMinutes(10);
+    private static final int GC_TIMEOUT_S = 20;
+
+    /** The time that a guest gets to fill its balloon. */
+    private static final Duration INFLATION = Duration.ofSeconds(2);
+
+    CompletionStage<?> perform(PressureCore.Step step) {
+        return CompletableFuture.completedFuture(step.vm())
+                .thenCompose(vm -> start(step.action(), vm).thenAccept(done -> {}))
+                .orTimeout(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+    }
+
+    private CompletionStage<?> start(Action action, String vm) {
+        return switch (action) {
+            case DROP_HOST_CACHES -> host.caches().drop();
+            case DROP_GUEST_CACHE -> dropGuestCache(vm);
+            case INFLATE -> local(reply -> new PressureRequest.Balloon(vm, true, reply))
+                    .thenRun(() -> report(vm, "inflated its balloon"))
+                    .thenCompose(set -> Hosts.later(INFLATION, () -> CompletableFuture.completedStage(null)));
+            case DEFLATE -> local(reply -> new PressureRequest.Balloon(vm, false, reply));
+            case MOVE -> move(vm);
+            case THROTTLE -> Throttle.request(host.workers().machine(vm).orElseThrow());
+            case PAUSE -> local(reply -> new SleepRequest.Pause(vm, WAITING, reply));
+            case SLEEP -> reported(vm, local(reply -> new SleepRequest.Sleep(vm, WAITING, reply)));
+            case SLEEP_IDLE -> local(reply -> new SleepRequest.Sleep(vm, IDLE, reply));
+            case UNPAUSE -> act(vm, HostActor.Verb.UNPAUSE);
+            case WAKE -> reported(vm, act(vm, HostActor.Verb.WAKE));
+        };
+    }
+
+    private CompletionStage<?> dropGuestCache(String vm) {
+        return host.desk()
+                .<GcRequest.Response>ask(host.id(), TIMEOUT, "dropping the page cache of VM " + vm,
+                        replyTo -> new GcRequest(vm, PressureRequest.GC_TRIGGER, GC_TIMEOUT_S, replyTo))
+                .thenAccept(response -> response.reply().orThrow())
+                .thenRun(() -> report(vm, "dropped its page cache"));
+    }
+
+    private CompletionStage<?> move(String vm) {
+        Picture picture = host.catalog().now();
+        String why = "because " + picture.hostName(host.id()) + " was short of memory";
+        return new Balance(host.desk()).otherHost(picture, vm).thenCompose(target -> {
+            Attempt attempt = new Attempt(UUID.randomUUID().toString(), vm, host.id(), target, picture.placed(vm).epoch());
+            return host.leader().decide("migrating VM " + vm, replyTo -> new Move(attempt, why, replyTo))
+                    .thenRun(() -> report(vm, "migrating it to " + picture.hostName(target)));
+        });
+    }
+
+    private CompletionStage<Void> local(Function<Consumer<VmReply>, HostActor.Command> request) {
+        return host.ask(request).thenAccept(VmReply::orThrow);
+    }
+
+    private CompletionStage<Void> act(String vm, HostActor.Verb verb) {
+        return host.desk().tell(host.id(), vm, TIMEOUT, replyTo -> new HostActor.Act(vm, verb, replyTo)).thenAccept(VmReply::orThrow);
+    }
+
+    /** Reports only a failure, because the VM's new state is an event already. */
+    private CompletionStage<Void> reported(String vm, CompletionStage<Void> step) {
+        return step.whenComplete((done, failure) -> {
+            if (failure != null) {
+                report(vm, Causes.text(failure));
+            }
+        });
+    }
+
+    private void report(String vm, String text) {
+        host.events().addForVm(vm, host.catalog().now().idOf(vm), "memory pressure: " + text);
+    }
+}

@@ -1,0 +1,37 @@
+package dev.stardust.vm.memory;
+
+import dev.stardust.cluster.membership.Hosts;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+/** Delays starts and wake-ups while their host is critically short of memory. Thread-safe. */
+public final class Admission {
+    private static final long POLL_MS = 50;
+    private static final long TIMEOUT_S = 60;
+
+    private volatile long availableBytes = Long.MAX_VALUE;
+
+    /** Sets how much memory a VM may take at once; negative if no VM may start. */
+    public void setAvailable(long bytes) {
+        availableBytes = bytes;
+    }
+
+    /** Completes when a VM may start that takes this much memory before it can be paused. */
+    public CompletionStage<Void> await(long bytes) {
+        return await(bytes, System.nanoTime());
+    }
+
+    private CompletionStage<Void> await(long bytes, long startNs) {
+        if (bytes <= availableBytes) {
+            return CompletableFuture.completedStage(null);
+        }
+        if (System.nanoTime() - startNs > TimeUnit.SECONDS.toNanos(TIMEOUT_S)) {
+            return CompletableFuture.failedStage(new ClusterException(ErrorCode.REFUSED,
+                    "its host has been short of memory for " + TIMEOUT_S + " s. Stop other VMs there; 'stardust stats' shows the largest"));
+        }
+        return Hosts.later(Duration.ofMillis(POLL_MS), () -> await(bytes, startNs));
+    }
+}
