@@ -1,8 +1,5 @@
 package dev.stardust.chaos;
 
-import java.util.Map;
-import java.util.stream.Collectors;
-import org.junit.jupiter.api.Tag;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -15,13 +12,16 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
@@ -55,9 +55,11 @@ class OvercommitTest {
         for (JsonNode vm : operator.get("/vms")) {
             operator.out("rm --force " + vm.path("name").asText());
         }
-        await("the host has reported its free memory", () -> operator.get("/nodes").get(0).path("freeMib").asInt() > NODE_MIB * 0.8);
-operator.out("cluster set overcommit off");
-await("the host accepts VMs", () -> !operator.get("/nodes").toString().contains("short of memory"));
+        await(
+                "the host has reported its free memory",
+                () -> operator.get("/nodes").get(0).path("freeMib").asInt() > NODE_MIB * 0.8);
+        operator.out("cluster set overcommit off");
+        await("the host accepts VMs", () -> !operator.get("/nodes").toString().contains("short of memory"));
     }
 
     private static String vm(String name, int memoryMib, String options, String more) {
@@ -116,20 +118,24 @@ await("the host accepts VMs", () -> !operator.get("/nodes").toString().contains(
     }
 
     /** Waits until each guest has compared that much more of its memory with what it wrote. */
-private static void assertIntact(List<String> vms, int mib) {
-vms.stream().collect(Collectors.toMap(vm -> vm, OvercommitTest::checkedPages)).forEach((vm, before) -> {
-await(vm + " has verified its memory", () -> runs(vm) && checkedPages(vm) > before + mib * 256L);
-assertEquals(List.of(), log(vm).complaints());
-});
-}
+    private static void assertIntact(List<String> vms, int mib) {
+        vms.stream()
+                .collect(Collectors.toMap(vm -> vm, OvercommitTest::checkedPages))
+                .forEach((vm, before) -> {
+                    await(vm + " has verified its memory", () -> runs(vm) && checkedPages(vm) > before + mib * 256L);
+                    assertEquals(List.of(), log(vm).complaints());
+                });
+    }
 
     /** Wakes a guest that its host took for idle. The host must resume the others by itself. */
-private static boolean runs(String vm) {
-if (operator.of(vm, "reason").startsWith("idle")) { nodes.client(operator.at()).post("/vms/" + vm + "/wake", Map.of()); }
-return operator.of(vm, "state").equals("running");
-}
+    private static boolean runs(String vm) {
+        if (operator.of(vm, "reason").startsWith("idle")) {
+            nodes.client(operator.at()).post("/vms/" + vm + "/wake", Map.of());
+        }
+        return operator.of(vm, "state").equals("running");
+    }
 
-private static long checkedPages(String vm) {
+    private static long checkedPages(String vm) {
         try {
             return Pattern.compile(" checked=(\\d+) ")
                     .matcher(Files.readString(operator.at().serialLog(vm)))
@@ -145,7 +151,7 @@ private static long checkedPages(String vm) {
     @Test
     @SuppressWarnings("try")
     @Tag("soak")
-void ksmMergesEqualPagesOnBothHypervisorsExceptOfStrictVms() throws Exception {
+    void ksmMergesEqualPagesOnBothHypervisorsExceptOfStrictVms() throws Exception {
         try (FastKsm ksm = new FastKsm()) {
             operator.out("cluster set ksm on");
             String options = "fill_mib=48 check_s=1";
@@ -166,35 +172,46 @@ void ksmMergesEqualPagesOnBothHypervisorsExceptOfStrictVms() throws Exception {
         }
     }
 
+    @Test
+    void guestsThatFillTwiceTheNodesMemoryAllKeepTheirData() throws Exception {
+        operator.out("cluster set overcommit on");
+        List<String> names = List.of("fill-1", "fill-2", "fill-3", "fill-4");
+        int fillMib = 2 * NODE_MIB / names.size();
+        deploy(names.stream()
+                        .map(name -> vm(
+                                name,
+                                fillMib + 16,
+                                "fill_mib=" + fillMib + " check_s=1 random_pct=2 seed=" + names.indexOf(name),
+                                ""))
+                        .toArray(String[]::new))
+                .ok();
 
-@Test
-void guestsThatFillTwiceTheNodesMemoryAllKeepTheirData() throws Exception {
-operator.out("cluster set overcommit on");
-List<String> names = List.of("fill-1", "fill-2", "fill-3", "fill-4");
-int fillMib = 2 * NODE_MIB / names.size();
-deploy(names.stream().map(name -> vm(name, fillMib + 16, "fill_mib=" + fillMib + " check_s=1 random_pct=2 seed=" + names.indexOf(name), "")).toArray(String[]::new)).ok();
+        await("all guests are filled and run again", () -> names.stream().allMatch(vm -> runs(vm) && log(vm).ready()));
+        assertIntact(names, fillMib + 1);
+        assertTrue(operator.get("/stats/memory").findValues("privateBytes").stream()
+                        .mapToLong(JsonNode::asLong)
+                        .sum()
+                < NODE_MIB << 20);
+        String events = operator.out("events");
+        assertTrue(events.contains("memory pressure: the node has used over"), events);
+        assertTrue(events.contains("sleeping: waiting for host memory"), events);
+        for (String vm : names) {
+            assertEquals(
+                    1,
+                    log(vm).heartbeats().stream().filter(beat -> beat.n() == 1).count(),
+                    vm + " booted once");
+        }
+    }
 
-await("all guests are filled and run again", () -> names.stream().allMatch(vm -> runs(vm) && log(vm).ready()));
-assertIntact(names, fillMib + 1);
-assertTrue(operator.get("/stats/memory").findValues("privateBytes").stream().mapToLong(JsonNode::asLong).sum() < NODE_MIB << 20);
-String events = operator.out("events");
-assertTrue(events.contains("memory pressure: the node has used over"), events);
-assertTrue(events.contains("sleeping: waiting for host memory"), events);
-for (String vm : names) {
-assertEquals(1, log(vm).heartbeats().stream().filter(beat -> beat.n() == 1).count(), vm + " booted once");
-}
-}
-
-
-@Test
-@Tag("soak")
-void aRestartedNodeResumesTheVmsThatWaitedForMemory() throws Exception {
-operator.out("cluster set overcommit on");
-String options = "fill_mib=280 check_s=1 random_pct=2";
-deploy(vm("a", 320, options, ""), vm("b", 320, options, "")).ok();
-operator.await("/vms", "", "waiting for host memory");
-LocalCluster.killNode(operator.at());
-nodes.start(operator.at());
-assertIntact(List.of("a", "b"), 281);
-}
+    @Test
+    @Tag("soak")
+    void aRestartedNodeResumesTheVmsThatWaitedForMemory() throws Exception {
+        operator.out("cluster set overcommit on");
+        String options = "fill_mib=280 check_s=1 random_pct=2";
+        deploy(vm("a", 320, options, ""), vm("b", 320, options, "")).ok();
+        operator.await("/vms", "", "waiting for host memory");
+        LocalCluster.killNode(operator.at());
+        nodes.start(operator.at());
+        assertIntact(List.of("a", "b"), 281);
+    }
 }

@@ -1,5 +1,8 @@
 package dev.stardust.chaos.linux;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
 import dev.stardust.ops.demo.GuestLog;
@@ -12,14 +15,12 @@ import java.util.concurrent.Callable;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
-import org.junit.jupiter.api.Assumptions;
 
 /** The remedies for memory pressure that need a Linux guest, a second host or a limit that the kernel enforces. */
 @Tag("soak")
@@ -71,7 +72,8 @@ class PortablePressureTest {
     }
 
     private long number(String file, String field) throws Exception {
-        return Long.parseLong(operator.shell("web", "grep '^" + field + "' " + file).replaceAll("\\D", ""));
+        return Long.parseLong(
+                operator.shell("web", "grep '^" + field + "' " + file).replaceAll("\\D", ""));
     }
 
     @Test
@@ -80,16 +82,23 @@ class PortablePressureTest {
         Cli.of(nodes, operator.at()).runLong("image", "build", "busybox").ok();
         operator.out("cluster set overcommit on");
         operator.out("node drain node-2");
-        operator.out("run -d --name web --memory 256MiB --tmpfs /m --hypervisor " + PortableNodes.HYPERVISOR + " busybox sleep 1000");
+        operator.out("run -d --name web --memory 256MiB --tmpfs /m --hypervisor " + PortableNodes.HYPERVISOR
+                + " busybox sleep 1000");
         String sum = operator.shell("web", "head -c 4194304 /dev/urandom > /m/a; md5sum /m/a");
-        String features = operator.shell("web", "until cat /sys/bus/virtio/drivers/virtio_balloon/virtio*/features; do sleep 1; done");
+        String features = operator.shell(
+                "web", "until cat /sys/bus/virtio/drivers/virtio_balloon/virtio*/features; do sleep 1; done");
         assertTrue(features.matches("(?s)..1..1.*"), "deflate on OOM and free page reporting: " + features);
 
         // This guest keeps rewriting its memory, so the shortage lasts. It may not move.
-        deploy("hog", "memory: 900MiB, rebalance: false, cmdline: 'ws_mib=800 rate_mibs=100 random_pct=1'").ok();
+        deploy("hog", "memory: 900MiB, rebalance: false, cmdline: 'ws_mib=800 rate_mibs=100 random_pct=1'")
+                .ok();
         awaitEvent("dropped its page cache");
         awaitEvent("inflated its balloon");
-        await("a new VM is refused", () -> operator.with("plan", "name: late\nvms: [{name: late, memory: 32MiB}]\n").refused(REFUSED, "node-1 is short of memory") != null);
+        await(
+                "a new VM is refused",
+                () -> operator.with("plan", "name: late\nvms: [{name: late, memory: 32MiB}]\n")
+                                .refused(REFUSED, "node-1 is short of memory")
+                        != null);
         await("the balloon has grown", () -> number("/proc/vmstat", "balloon_inflate") > 0);
 
         operator.out("node ready node-2");
@@ -98,7 +107,9 @@ class PortablePressureTest {
             return operator.of("web", "host").equals("node-2");
         });
         awaitEvent("memory pressure: migrating it to node-2");
-        await("the balloon is empty", () -> number("/proc/vmstat", "balloon_inflate") == number("/proc/vmstat", "balloon_deflate"));
+        await(
+                "the balloon is empty",
+                () -> number("/proc/vmstat", "balloon_inflate") == number("/proc/vmstat", "balloon_deflate"));
         assertEquals(sum, operator.shell("web", "md5sum /m/a"));
     }
 
@@ -110,17 +121,26 @@ class PortablePressureTest {
                 .filter(Files::isWritable)
                 .findFirst();
         Assumptions.assumeTrue(own.isPresent(), "this test needs a writable memory cgroup of version 1");
-        Path cgroup = Files.createDirectory(own.get().resolve("stardust-test-" + ProcessHandle.current().pid()));
+        Path cgroup = Files.createDirectory(
+                own.get().resolve("stardust-test-" + ProcessHandle.current().pid()));
         try {
             Files.writeString(cgroup.resolve("memory.limit_in_bytes"), "1280M");
             // The node believes that it has enough, so only the cgroup's limit applies.
             start(1, 8 * NODE_MIB, command -> Stream.concat(
-                    Stream.of("sh", "-c", "echo $$ > \"$0\" && exec \"$@\"", cgroup + "/cgroup.procs"), command.stream()).toList());
-            deploy("fill", "count: 8, memory: 256MiB, cmdline: 'fill_mib=200 random_pct=1 check_s=60'").ok();
+                            Stream.of("sh", "-c", "echo $$ > \"$0\" && exec \"$@\"", cgroup + "/cgroup.procs"),
+                            command.stream())
+                    .toList());
+            deploy("fill", "count: 8, memory: 256MiB, cmdline: 'fill_mib=200 random_pct=1 check_s=60'")
+                    .ok();
             awaitEvent("memory pressure: the cgroup stardust-test-");
             for (String vm : operator.get("/vms").findValuesAsText("name")) {
-                await(vm + " is filled and no longer waits", () -> GuestLog.read(operator.at().serialLog(vm)).ready() && (operator.of(vm, "state").equals("running") || operator.of(vm, "reason").startsWith("idle")));
-                assertEquals(List.of(), GuestLog.read(operator.at().serialLog(vm)).complaints());
+                await(
+                        vm + " is filled and no longer waits",
+                        () -> GuestLog.read(operator.at().serialLog(vm)).ready()
+                                && (operator.of(vm, "state").equals("running")
+                                        || operator.of(vm, "reason").startsWith("idle")));
+                assertEquals(
+                        List.of(), GuestLog.read(operator.at().serialLog(vm)).complaints());
             }
             assertTrue(Files.readAllLines(cgroup.resolve("memory.oom_control")).contains("oom_kill 0"));
         } finally {

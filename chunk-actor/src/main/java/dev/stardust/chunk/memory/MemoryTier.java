@@ -1,6 +1,5 @@
 package dev.stardust.chunk.memory;
 
-import java.util.concurrent.atomic.AtomicLong;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.NativeBuffer;
@@ -19,6 +18,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import org.agrona.collections.LongHashSet;
 import org.slf4j.Logger;
@@ -203,7 +203,8 @@ public final class MemoryTier implements AutoCloseable {
         return cached.containsKey(id);
     }
 
-    public long usedBytes() { return usedBytes.get();
+    public long usedBytes() {
+        return usedBytes.get();
     }
 
     public long limitBytes() {

@@ -6,6 +6,7 @@ import dev.stardust.vm.layout.DataLayout;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
+
 /** The caches that a host gives up when it is short of memory. The kernel reclaims its own page cache itself. */
 record HostCaches(Member member, VmRuntime vms) implements PressureHost.Caches {
     @Override

@@ -191,7 +191,7 @@ public final class Member implements AutoCloseable {
         ImageServer.start(settings).ifPresent(components::add);
         storage.tiers().start();
         guardian.awaitInventory();
-memoryRuntime.start(components);
+        memoryRuntime.start(components);
     }
 
     private Set<String> hostsWithKeyStore() {

@@ -1,17 +1,17 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.cluster.protocol.ClusterMessage;
+import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.scheduler.pressure.PressureHost;
 import dev.stardust.scheduler.pressure.PressureMonitor;
-import dev.stardust.vm.actor.HostActor;
-import java.io.IOException;
-import dev.stardust.cluster.protocol.ClusterMessage;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.scheduler.pressure.UsePublisher;
+import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.memory.Ksm;
 import dev.stardust.vm.memory.MemoryMeter;
 import dev.stardust.vm.memory.VmMemory;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -45,16 +45,18 @@ public final class MemoryRuntime {
     private final Member member;
     private final MemoryMeter meter;
     private final VmRuntime vms;
-private volatile ActorRef<HostActor.Command> hostActor;
-private volatile PressureMonitor pressure;
-private boolean ksmOn;
+    private volatile ActorRef<HostActor.Command> hostActor;
+    private volatile PressureMonitor pressure;
+    private boolean ksmOn;
 
     MemoryRuntime(Member member, VmRuntime vms) {
-        this.member = member; this.vms = vms;
+        this.member = member;
+        this.vms = vms;
         meter = new MemoryMeter(vms.workers());
     }
 
-    void spawn(ActorContext<?> context, ActorRef<HostActor.Command> host) { hostActor = host;
+    void spawn(ActorContext<?> context, ActorRef<HostActor.Command> host) {
+        hostActor = host;
         context.spawn(
                 Behaviors.<Query>receiveMessage(query -> {
                     var unused = member.withFiles(() -> page(query.after())).thenAccept(query.replyTo()::tell);
@@ -64,16 +66,25 @@ private boolean ksmOn;
     }
 
     /** Call it after {@link #spawn}. */
-void start(Components components) throws IOException {
-if (HostSystem.IS_LINUX) {
-PressureHost host = new PressureHost(member.identity().hostId(), member.catalog(), member.hostDesk(), message -> hostActor.tell(message), member.leader(), vms.workers(), member.keepers().events(), new HostCaches(member, vms));
-pressure = components.add(new PressureMonitor(host, meter, vms.starter().admission()));
-}
+    void start(Components components) throws IOException {
+        if (HostSystem.IS_LINUX) {
+            PressureHost host = new PressureHost(
+                    member.identity().hostId(),
+                    member.catalog(),
+                    member.hostDesk(),
+                    message -> hostActor.tell(message),
+                    member.leader(),
+                    vms.workers(),
+                    member.keepers().events(),
+                    new HostCaches(member, vms));
+            pressure = components.add(
+                    new PressureMonitor(host, meter, vms.starter().admission()));
+        }
         ScheduledExecutorService thread = Daemons.one("ksm");
         components.add(thread::shutdownNow);
         Daemons.every(thread, KSM_POLL_MS, "starting KSM", this::followKsmSetting);
-        components.add(
-                new UsePublisher(member.identity().hostId(), member.catalog(), member.hostDesk(), meter, this::shortage));
+        components.add(new UsePublisher(
+                member.identity().hostId(), member.catalog(), member.hostDesk(), meter, this::shortage));
     }
 
     private void followKsmSetting() {
@@ -85,9 +96,11 @@ pressure = components.add(new PressureMonitor(host, meter, vms.starter().admissi
     }
 
     /** Returns why this host is short of memory, or an empty text. */
-public String shortage() { return pressure == null ? "" : pressure.shortage(); }
+    public String shortage() {
+        return pressure == null ? "" : pressure.shortage();
+    }
 
-/** Measures this host. Blocks briefly. */
+    /** Measures this host. Blocks briefly. */
     public MemoryMeter.Sample measure() {
         return meter.measureAll();
     }

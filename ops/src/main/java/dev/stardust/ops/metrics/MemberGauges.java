@@ -118,8 +118,11 @@ final class MemberGauges {
     static void memory(Member member, Samples out) {
         MemoryMeter.Sample sample = member.memoryRuntime().measure();
         out.add("host_memory_used_bytes", "The measured memory of VMs and their workers.", sample.usedBytes());
-        out.flag("host_memory_pressure", "Whether this host is short of memory.", !member.memoryRuntime().shortage().isEmpty());
-Collection<VmMemory> vms = sample.vms().values();
+        out.flag(
+                "host_memory_pressure",
+                "Whether this host is short of memory.",
+                !member.memoryRuntime().shortage().isEmpty());
+        Collection<VmMemory> vms = sample.vms().values();
         out.add(
                 "vms_memory_private_bytes",
                 "The private memory of this host's VMs.",

@@ -1,6 +1,5 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.chunk.store.StoreStats;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -21,6 +20,7 @@ import dev.stardust.ops.resource.Nodes.Host;
 import dev.stardust.ops.resource.Nodes.Memory;
 import dev.stardust.ops.resource.Nodes.Newcomer;
 import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.vm.catalog.CopyEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -245,7 +245,8 @@ final class ClusterRoutes {
                 entry.cpus(),
                 String.join(", ", view.hypervisors()),
                 switch (view.state()) {
-                    case ALIVE -> cutOff ? "last known state: a majority of the voters is unreachable" : remark(picture, view);
+                    case ALIVE ->
+                        cutOff ? "last known state: a majority of the voters is unreachable" : remark(picture, view);
                     case STOPPED -> "its node was stopped; its VMs keep running" + drained;
                     case DEAD -> member.whyLost(view.id()).orElse("its lease ended") + drained;
                 });
@@ -255,7 +256,9 @@ final class ClusterRoutes {
         if (view.diskFull()) {
             return view.drained() ? "drained; its disk is full" : "its disk is full";
         }
-        if (Overcommit.shortage(picture, view.id()).isPresent()) { return view.drained() ? "drained; short of memory" : "short of memory"; }
-return view.drained() ? "drained" : "";
+        if (Overcommit.shortage(picture, view.id()).isPresent()) {
+            return view.drained() ? "drained; short of memory" : "short of memory";
+        }
+        return view.drained() ? "drained" : "";
     }
 }

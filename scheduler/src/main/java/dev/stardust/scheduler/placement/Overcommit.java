@@ -33,16 +33,20 @@ public final class Overcommit {
     }
 
     /** Returns whether overcommit has given a host more VMs than fit at full size. They stay when it is turned off. */
-public static boolean isOverbooked(Picture picture, String host) {
-if (picture.find(Kind.SETTINGS, ClusterSetting.OVERCOMMIT.label()).isEmpty() || !picture.hosts().containsKey(host)) { return false; }
-long fullMib = picture.placements().entrySet().stream()
-  .filter(placed -> placed.getValue().host().equals(host))
-  .flatMap(placed -> picture.find(Kind.VMS, placed.getKey()).stream())
-  .mapToLong(vm -> picture.reservedMib(vm, host)).sum();
-return fullMib > picture.hosts().get(host).memoryMib();
-}
+    public static boolean isOverbooked(Picture picture, String host) {
+        if (picture.find(Kind.SETTINGS, ClusterSetting.OVERCOMMIT.label()).isEmpty()
+                || !picture.hosts().containsKey(host)) {
+            return false;
+        }
+        long fullMib = picture.placements().entrySet().stream()
+                .filter(placed -> placed.getValue().host().equals(host))
+                .flatMap(placed -> picture.find(Kind.VMS, placed.getKey()).stream())
+                .mapToLong(vm -> picture.reservedMib(vm, host))
+                .sum();
+        return fullMib > picture.hosts().get(host).memoryMib();
+    }
 
-/** Returns the memory that a VM needs on a host that has not measured it. */
+    /** Returns the memory that a VM needs on a host that has not measured it. */
     public static int needMib(Picture picture, VmEntry vm, String host) {
         int fullMib = picture.costMib(vm, host);
         // A VM must fit at its full size when it has the host to itself.

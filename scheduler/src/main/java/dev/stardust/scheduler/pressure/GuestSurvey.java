@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+
 /** Describes a host's VMs for {@link PressureCore}. Confined to the thread of {@link PressureMonitor}. */
 final class GuestSurvey {
     private static final long TIMEOUT_S = 2;
@@ -51,20 +52,29 @@ final class GuestSurvey {
     List<Guest> guests(Picture picture, MemoryMeter.Sample sample) {
         boolean moves = picture.living().size() > 1 && ClusterSetting.REBALANCE.isOn(picture);
         List<Guest> guests = new ArrayList<>();
-        for (PressureRequest.Vm vm : host.ask(PressureRequest.Survey::new).orTimeout(TIMEOUT_S, TimeUnit.SECONDS).join()) {
+        for (PressureRequest.Vm vm : host.ask(PressureRequest.Survey::new)
+                .orTimeout(TIMEOUT_S, TimeUnit.SECONDS)
+                .join()) {
             String name = vm.view().name();
             VmMemory memory = sample.vms().get(name);
-            state(vm.view(), picture).ifPresent(state -> guests.add(new Guest(
-                    name, state, vm.view().sinceMs(), memory == null ? 0 : memory.privateBytes(),
-                    picture.find(Kind.VMS, name).map(entry -> entry.ruled().priority()).orElse(0),
-                    possible(vm.spec(), moves))));
+            state(vm.view(), picture)
+                    .ifPresent(state -> guests.add(new Guest(
+                            name,
+                            state,
+                            vm.view().sinceMs(),
+                            memory == null ? 0 : memory.privateBytes(),
+                            picture.find(Kind.VMS, name)
+                                    .map(entry -> entry.ruled().priority())
+                                    .orElse(0),
+                            possible(vm.spec(), moves))));
         }
         return guests;
     }
 
     private Optional<Guest.State> state(VmView view, Picture picture) {
         if (view.in(VmState.RUNNING, VmState.OUTGOING)) {
-            boolean leaves = view.in(VmState.OUTGOING) || picture.goingTo(view.name()).isPresent();
+            boolean leaves =
+                    view.in(VmState.OUTGOING) || picture.goingTo(view.name()).isPresent();
             return Optional.of(leaves ? Guest.State.MIGRATING : Guest.State.RUNNING);
         }
         boolean waits = view.reason().equals(Remedies.WAITING);
@@ -76,7 +86,8 @@ final class GuestSurvey {
 
     private Set<Action> possible(ResolvedSpec vm, boolean moves) {
         Set<Action> actions = EnumSet.of(Action.THROTTLE, Action.PAUSE, Action.UNPAUSE);
-        if (vm.hypervisor().driver().has(Capability.SLEEP) && SaveRestrictions.whySleepless(vm).isEmpty()) {
+        if (vm.hypervisor().driver().has(Capability.SLEEP)
+                && SaveRestrictions.whySleepless(vm).isEmpty()) {
             actions.add(Action.SLEEP);
         }
         Hardware hardware = vm.extras().hardware();

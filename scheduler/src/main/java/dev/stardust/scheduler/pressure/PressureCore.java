@@ -79,11 +79,13 @@ final class PressureCore {
     }
 
     /** Returns how much memory a starting VM may take at once, as of the last update; negative if none may start. */
-long availableBytes() {
-return Limit.above(binding(), Limit.CRITICAL) < 0 ? -1 : Limit.above(limits.stream().filter(Limit::kills).toList(), Limit.CRITICAL);
-}
+    long availableBytes() {
+        return Limit.above(binding(), Limit.CRITICAL) < 0
+                ? -1
+                : Limit.above(limits.stream().filter(Limit::kills).toList(), Limit.CRITICAL);
+    }
 
-/** Returns the steps to start. Each must be reported to {@link #finished}. */
+    /** Returns the steps to start. Each must be reported to {@link #finished}. */
     List<Step> update(long atMs, List<Limit> hostLimits, List<Guest> hostGuests) {
         nowMs = atMs;
         limits = hostLimits;
@@ -169,7 +171,10 @@ return Limit.above(binding(), Limit.CRITICAL) < 0 ? -1 : Limit.above(limits.stre
             start(
                     Action.THROTTLE,
                     guests.stream()
-                            .filter(guest -> (grows.test(guest) && (guest.state() == Guest.State.RUNNING || guest.state() == Guest.State.MIGRATING)) || startedMs.containsKey(new Step(Action.PAUSE, guest.name()))));
+                            .filter(guest -> (grows.test(guest)
+                                            && (guest.state() == Guest.State.RUNNING
+                                                    || guest.state() == Guest.State.MIGRATING))
+                                    || startedMs.containsKey(new Step(Action.PAUSE, guest.name()))));
             start(Action.PAUSE, in(Guest.State.RUNNING).filter(grows));
         }
     }

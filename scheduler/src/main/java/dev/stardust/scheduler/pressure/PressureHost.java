@@ -10,12 +10,21 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Function;
+
 /**
  * The parts of a node that its {@link PressureMonitor} uses.
  *
  * @param actor delivers a message to this node's host actor
  */
-public record PressureHost(String id, Catalog catalog, HostDesk desk, Consumer<HostActor.Command> actor, Leader leader, Workers workers, EventLog events, Caches caches) {
+public record PressureHost(
+        String id,
+        Catalog catalog,
+        HostDesk desk,
+        Consumer<HostActor.Command> actor,
+        Leader leader,
+        Workers workers,
+        EventLog events,
+        Caches caches) {
     /** The memory that the node holds only to be faster. */
     public interface Caches {
         /** Returns the size of the caches that the measurement of the VMs does not include. Does not block. */

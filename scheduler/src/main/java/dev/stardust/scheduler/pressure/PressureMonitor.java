@@ -15,6 +15,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+
 /**
  * Runs {@link PressureCore} on a Linux host. It looks more often the less memory is free, and needs no quorum except to
  * migrate a VM.
@@ -66,7 +67,8 @@ public final class PressureMonitor implements AutoCloseable {
     /** Returns the time until the next look. */
     private long poll() throws IOException {
         Picture picture = host.catalog().now();
-        List<Limit> limits = new ArrayList<>(system.read().stream().map(Limit::of).toList());
+        List<Limit> limits =
+                new ArrayList<>(system.read().stream().map(Limit::of).toList());
         boolean overbooked = Overcommit.isOverbooked(picture, host.id());
         MemoryMeter.Sample sample = MemoryMeter.Sample.NONE;
         if (overbooked || Limit.above(limits, WATCH_MARGINS) < 0) {
@@ -75,7 +77,9 @@ public final class PressureMonitor implements AutoCloseable {
         }
         long untilCritical = Limit.above(limits, Limit.CRITICAL);
         if (overbooked || Overcommit.appliesTo(picture, host.id())) {
-            Limit node = Limit.ofNode((long) picture.hosts().get(host.id()).memoryMib() << 20, sample.usedBytes() + host.caches().bytes());
+            Limit node = Limit.ofNode(
+                    (long) picture.hosts().get(host.id()).memoryMib() << 20,
+                    sample.usedBytes() + host.caches().bytes());
             // The next deploy may overbook the host at any time.
             untilCritical = Math.min(untilCritical, node.above(Limit.CRITICAL));
             if (overbooked) {
@@ -90,19 +94,27 @@ public final class PressureMonitor implements AutoCloseable {
     }
 
     private void perform(PressureCore.Step step) {
-        new Remedies(host).perform(step).whenCompleteAsync((done, failure) -> {
-            if (failure != null) {
-                LOG.debug("{} failed: {}", step, Causes.text(failure));
-            }
-            core.finished(nowMs(), step, failure == null);
-        }, thread);
+        new Remedies(host)
+                .perform(step)
+                .whenCompleteAsync(
+                        (done, failure) -> {
+                            if (failure != null) {
+                                LOG.debug("{} failed: {}", step, Causes.text(failure));
+                            }
+                            core.finished(nowMs(), step, failure == null);
+                        },
+                        thread);
     }
 
     private void announce(String now) {
         if (now.isEmpty() != shortage.isEmpty()) {
-            host.events().add("cluster", "", now.isEmpty()
-                    ? "memory pressure has ended: deflating balloons and accepting new VMs"
-                    : "memory pressure: " + now + "; dropping this host's caches");
+            host.events()
+                    .add(
+                            "cluster",
+                            "",
+                            now.isEmpty()
+                                    ? "memory pressure has ended: deflating balloons and accepting new VMs"
+                                    : "memory pressure: " + now + "; dropping this host's caches");
         }
         shortage = now;
     }

@@ -19,6 +19,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
+
 /** Performs the steps of {@link PressureCore}, and reports them as events. No method blocks. */
 record Remedies(PressureHost host) {
     /** These reasons are stored with a VM's state. A restarted node finds the VMs to resume by them. */
@@ -42,9 +43,10 @@ record Remedies(PressureHost host) {
         return switch (action) {
             case DROP_HOST_CACHES -> host.caches().drop();
             case DROP_GUEST_CACHE -> dropGuestCache(vm);
-            case INFLATE -> local(reply -> new PressureRequest.Balloon(vm, true, reply))
-                    .thenRun(() -> report(vm, "inflated its balloon"))
-                    .thenCompose(set -> Hosts.later(INFLATION, () -> CompletableFuture.completedStage(null)));
+            case INFLATE ->
+                local(reply -> new PressureRequest.Balloon(vm, true, reply))
+                        .thenRun(() -> report(vm, "inflated its balloon"))
+                        .thenCompose(set -> Hosts.later(INFLATION, () -> CompletableFuture.completedStage(null)));
             case DEFLATE -> local(reply -> new PressureRequest.Balloon(vm, false, reply));
             case MOVE -> move(vm);
             case THROTTLE -> Throttle.request(host.workers().machine(vm).orElseThrow());
@@ -58,7 +60,10 @@ record Remedies(PressureHost host) {
 
     private CompletionStage<?> dropGuestCache(String vm) {
         return host.desk()
-                .<GcRequest.Response>ask(host.id(), TIMEOUT, "dropping the page cache of VM " + vm,
+                .<GcRequest.Response>ask(
+                        host.id(),
+                        TIMEOUT,
+                        "dropping the page cache of VM " + vm,
                         replyTo -> new GcRequest(vm, PressureRequest.GC_TRIGGER, GC_TIMEOUT_S, replyTo))
                 .thenAccept(response -> response.reply().orThrow())
                 .thenRun(() -> report(vm, "dropped its page cache"));
@@ -68,8 +73,14 @@ record Remedies(PressureHost host) {
         Picture picture = host.catalog().now();
         String why = "because " + picture.hostName(host.id()) + " was short of memory";
         return new Balance(host.desk()).otherHost(picture, vm).thenCompose(target -> {
-            Attempt attempt = new Attempt(UUID.randomUUID().toString(), vm, host.id(), target, picture.placed(vm).epoch());
-            return host.leader().decide("migrating VM " + vm, replyTo -> new Move(attempt, why, replyTo))
+            Attempt attempt = new Attempt(
+                    UUID.randomUUID().toString(),
+                    vm,
+                    host.id(),
+                    target,
+                    picture.placed(vm).epoch());
+            return host.leader()
+                    .decide("migrating VM " + vm, replyTo -> new Move(attempt, why, replyTo))
                     .thenRun(() -> report(vm, "migrating it to " + picture.hostName(target)));
         });
     }
@@ -79,7 +90,9 @@ record Remedies(PressureHost host) {
     }
 
     private CompletionStage<Void> act(String vm, HostActor.Verb verb) {
-        return host.desk().tell(host.id(), vm, TIMEOUT, replyTo -> new HostActor.Act(vm, verb, replyTo)).thenAccept(VmReply::orThrow);
+        return host.desk()
+                .tell(host.id(), vm, TIMEOUT, replyTo -> new HostActor.Act(vm, verb, replyTo))
+                .thenAccept(VmReply::orThrow);
     }
 
     /** Reports only a failure, because the VM's new state is an event already. */

@@ -1,5 +1,8 @@
 package dev.stardust.scheduler.pressure;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.stardust.vm.memory.SystemMemory;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -9,8 +12,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
-import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
+
 /** The node has 1,000 MiB, so it is short above 900 MiB and critically short above 950 MiB. */
 class PressureCoreTest {
     private static final Set<Action> BUSY = EnumSet.of(Action.THROTTLE, Action.PAUSE, Action.UNPAUSE, Action.SLEEP);
@@ -32,10 +34,14 @@ class PressureCoreTest {
     /** Returns the new steps, without finishing the earlier ones. */
     private String update() {
         long used = guests.values().stream().mapToLong(Guest::bytes).sum();
-        List<Limit> limits = List.of(Limit.of(new SystemMemory.Limit("the machine", 4L << 30, machineFreeMib << 20)), Limit.ofNode(1_000L << 20, used));
+        List<Limit> limits = List.of(
+                Limit.of(new SystemMemory.Limit("the machine", 4L << 30, machineFreeMib << 20)),
+                Limit.ofNode(1_000L << 20, used));
         List<PressureCore.Step> steps = core.update(++nowMs, limits, List.copyOf(guests.values()));
         pending.addAll(steps);
-        return steps.stream().map(step -> (step.action() + " " + step.vm()).strip()).collect(Collectors.joining(", "));
+        return steps.stream()
+                .map(step -> (step.action() + " " + step.vm()).strip())
+                .collect(Collectors.joining(", "));
     }
 
     private String next(boolean succeeded) {

@@ -79,6 +79,4 @@ public interface Care {
     default Optional<String> keepsAwake(VmRecord vm) {
         return Optional.empty();
     }
-
-    
 }

@@ -6,8 +6,8 @@ import java.util.function.Consumer;
 
 /** The requests of a node's memory pressure monitor. They never leave the node. Internal: not part of the supported API. */
 public sealed interface PressureRequest extends HostActor.Command {
-/** The trigger of a {@link GcRequest} under memory pressure. */
-String GC_TRIGGER = "pressure";
+    /** The trigger of a {@link GcRequest} under memory pressure. */
+    String GC_TRIGGER = "pressure";
 
     /** A VM of the host, with the spec that it runs with. */
     record Vm(VmView view, ResolvedSpec spec) {}

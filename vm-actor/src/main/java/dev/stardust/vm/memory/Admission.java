@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+
 /** Delays starts and wake-ups while their host is critically short of memory. Thread-safe. */
 public final class Admission {
     private static final long POLL_MS = 50;
@@ -29,8 +30,10 @@ public final class Admission {
             return CompletableFuture.completedStage(null);
         }
         if (System.nanoTime() - startNs > TimeUnit.SECONDS.toNanos(TIMEOUT_S)) {
-            return CompletableFuture.failedStage(new ClusterException(ErrorCode.REFUSED,
-                    "its host has been short of memory for " + TIMEOUT_S + " s. Stop other VMs there; 'stardust stats' shows the largest"));
+            return CompletableFuture.failedStage(new ClusterException(
+                    ErrorCode.REFUSED,
+                    "its host has been short of memory for " + TIMEOUT_S
+                            + " s. Stop other VMs there; 'stardust stats' shows the largest"));
         }
         return Hosts.later(Duration.ofMillis(POLL_MS), () -> await(bytes, startNs));
     }

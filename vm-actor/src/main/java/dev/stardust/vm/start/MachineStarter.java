@@ -1,7 +1,5 @@
 package dev.stardust.vm.start;
 
-import dev.stardust.vm.layout.DataLayout;
-import dev.stardust.vm.memory.Admission;
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.libc.HostSystem;
@@ -10,6 +8,8 @@ import dev.stardust.vm.catalog.SavedState;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.catalog.StartSource.Restore;
 import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.memory.Admission;
 import dev.stardust.vm.persistence.save.RejectedSaveException;
 import dev.stardust.vm.start.MachineRequests.Loading;
 import dev.stardust.vm.worker.CreateMachine;
@@ -38,7 +38,7 @@ public final class MachineStarter implements AutoCloseable {
             new AsyncPermits(STARTS_PER_PROCESSOR * Runtime.getRuntime().availableProcessors());
 
     private final Admission admission = new Admission();
-private final MachineRequests requests;
+    private final MachineRequests requests;
     private final SavedMemories memories;
     private final VmDirectories directories;
     private final HypervisorChoice hypervisors;
@@ -92,7 +92,8 @@ private final MachineRequests requests;
 
     private CompletionStage<RemoteMachine> boot(PlacedVm vm, StartSource source) {
         return starts.run(() -> {
-            CompletionStage<RemoteMachine> booted = admission.await(0).thenCompose(admitted -> createAndRun(vm, source));
+            CompletionStage<RemoteMachine> booted =
+                    admission.await(0).thenCompose(admitted -> createAndRun(vm, source));
             return booted.exceptionally(failure -> null)
                     .thenCompose(finished -> releaseBootFiles(vm.name()))
                     .thenCompose(released -> booted)
@@ -185,7 +186,9 @@ private final MachineRequests requests;
 
     /** Creates a machine on the saved memory, loads the device state and runs it. */
     CompletionStage<RemoteMachine> resume(PlacedVm vm, Restore source, Loading loading) {
-        return starts.run(() -> admission.await(0).thenCompose(admitted -> createWaiting(vm, source, loading))
+        return starts.run(() -> admission
+                .await(0)
+                .thenCompose(admitted -> createWaiting(vm, source, loading))
                 .thenCompose(machine -> loadStateAndRun(machine, vm.spec(), source.saved())));
     }
 
@@ -230,14 +233,17 @@ private final MachineRequests requests;
         spares.vmRemoved(vm);
     }
 
-    public Admission admission() { return admission; }
+    public Admission admission() {
+        return admission;
+    }
 
-/** Completes when the host has memory for a sleeping VM. An encrypted host loads all of its memory at once. */
-public CompletionStage<Void> admitWake(ResolvedSpec vm) {
-return admission.await(DataLayout.isEncrypted(directories.root().getParent()) ? (long) vm.memoryMib() << 20 : 0);
-}
+    /** Completes when the host has memory for a sleeping VM. An encrypted host loads all of its memory at once. */
+    public CompletionStage<Void> admitWake(ResolvedSpec vm) {
+        return admission.await(
+                DataLayout.isEncrypted(directories.root().getParent()) ? (long) vm.memoryMib() << 20 : 0);
+    }
 
-/** Frees the memory of the spare guests. */
+    /** Frees the memory of the spare guests. */
     public void dropSpares() {
         spares.dropAll();
     }

@@ -1,5 +1,7 @@
 package dev.stardust.vm.memory;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.memory.MemoryLayout;
@@ -11,13 +13,15 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import static org.junit.jupiter.api.Assertions.assertEquals;
+
 class ProcessScanTest {
     private static final int MIB = 1 << 20;
 
     private static VmMemory measure(GuestMemory memory) throws IOException {
         MemoryLocation.Range ram = new MemoryLocation.Range(memory.address(), memory.sizeBytes(), memory.file());
-        return ProcessScan.ofWorker(ProcessHandle.current().pid(), Map.of("vm", new MemoryLocation(List.of(ram), 0))).vms().get("vm");
+        return ProcessScan.ofWorker(ProcessHandle.current().pid(), Map.of("vm", new MemoryLocation(List.of(ram), 0)))
+                .vms()
+                .get("vm");
     }
 
     @Test

@@ -1,12 +1,14 @@
 package dev.stardust.vm.memory;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import static org.junit.jupiter.api.Assertions.assertEquals;
+
 class SystemMemoryTest {
     private static final SystemMemory.Limit MACHINE = new SystemMemory.Limit("the machine", 8 << 20, 3 << 20);
 
@@ -30,7 +32,9 @@ class SystemMemoryTest {
         write("sys/fs/cgroup/vms.slice/memory.max", "1000");
         write("sys/fs/cgroup/vms.slice/memory.current", "900");
         write("sys/fs/cgroup/vms.slice/memory.stat", "file 500\nshmem 470\ninactive_file 10\nactive_file 20");
-        assertEquals(List.of(MACHINE, new SystemMemory.Limit("the cgroup vms.slice", 1000, 130)), read("0::/vms.slice/node"));
+        assertEquals(
+                List.of(MACHINE, new SystemMemory.Limit("the cgroup vms.slice", 1000, 130)),
+                read("0::/vms.slice/node"));
     }
 
     @Test
@@ -39,6 +43,8 @@ class SystemMemoryTest {
         write("sys/fs/cgroup/memory/a/memory.limit_in_bytes", "1000");
         write("sys/fs/cgroup/memory/a/memory.usage_in_bytes", "900");
         write("sys/fs/cgroup/memory/a/memory.stat", "active_file 1\ntotal_inactive_file 10\ntotal_active_file 20");
-        assertEquals(List.of(MACHINE, new SystemMemory.Limit("the cgroup a", 1000, 130)), read("4:memory:/a\n1:cpu:/\n0::/"));
+        assertEquals(
+                List.of(MACHINE, new SystemMemory.Limit("the cgroup a", 1000, 130)),
+                read("4:memory:/a\n1:cpu:/\n0::/"));
     }
 }
