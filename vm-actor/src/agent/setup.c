@@ -1,6 +1,7 @@
 #define _GNU_SOURCE
 #include "setup.h"
 
+#include "container.h"
 #include "folders.h"
 #include "mounts.h"
 #include "options.h"
@@ -75,7 +76,8 @@ static const char *apply_all(const struct frame *frame) {
     resolver_write_again();
     errno = error;
     /* Only the mount becomes read-only, not the file system, so pending writes still reach the disk. */
-    if (wrong == NULL && read_only && mount(NULL, "/", NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL) < 0) {
+    unsigned long locked = in_container() ? MS_NODEV : 0;
+    if (wrong == NULL && read_only && mount(NULL, "/", NULL, MS_REMOUNT | MS_BIND | MS_RDONLY | locked, NULL) < 0) {
         wrong = "cannot make the root read-only";
     }
     return wrong;

@@ -105,7 +105,7 @@ static void handle(struct fuse_in_header *request) {
         break;
     }
     case FUSE_FSYNC:
-        respond(request, command(NBD_CMD_FLUSH, 0, 0, NULL), NULL, 0);
+        respond(request, traffic->skips_flushes ? 0 : command(NBD_CMD_FLUSH, 0, 0, NULL), NULL, 0);
         break;
     case FUSE_FORGET:
     case FUSE_BATCH_FORGET:

@@ -104,7 +104,8 @@ static int remove_cgroup(const char *path, const struct stat *status, int type, 
 }
 
 int main(int count, char **values) {
-    int setup[2], status;
+    int setup[2], status, relay_count = 0;
+    pid_t relays[MAX_ITEMS];
     arguments = values + (count > 0);
     parse();
     setsid();
@@ -130,7 +131,7 @@ int main(int count, char **values) {
     if (init > 0) {
         int init_pidfd = watch(init);
         for (int i = 0; i < container.interface_count; i++) {
-            network_connect(&container.interfaces[i], i, init);
+            relays[relay_count++] = network_connect(&container.interfaces[i], i, init);
         }
         write_all(setup[0], "", 1);
         dprintf(worker, "started %d\n", getpid());
@@ -139,8 +140,14 @@ int main(int count, char **values) {
     }
 
     kill(nspawn, SIGKILL);
+    for (int i = 0; i < relay_count; i++) {
+        kill(relays[i], SIGKILL);
+    }
     waitpid(nspawn, &status, 0);
     mounts_release(&container);
+    for (int i = 0; i < relay_count; i++) {
+        waitpid(relays[i], NULL, 0); /* The next guest may get the same tap. */
+    }
     for (int i = 0; i < container.cgroup_count; i++) {
         nftw(container.cgroups[i], remove_cgroup, 16, FTW_DEPTH | FTW_PHYS);
     }

@@ -12,7 +12,8 @@
 #define RESIZE_EXT4 _IOW('f', 16, uint64_t)
 
 /* The ext4 superblock, in 32-bit words. */
-enum { SUPERBLOCK_AT = 1024, WORDS = 256, BLOCKS_LOW = 1, LOG_BLOCK_KIB = 6, INCOMPATIBLE = 24, BLOCKS_HIGH = 84, NEEDS_RECOVERY = 4 };
+enum { SUPERBLOCK_AT = 1024, WORDS = 256, BLOCKS_LOW = 1, LOG_BLOCK_KIB = 6, MOUNT_TIME = 11, INCOMPATIBLE = 24, BLOCKS_HIGH = 84 };
+enum { NEEDS_RECOVERY = 4 };
 
 static int mapping;
 
@@ -77,7 +78,10 @@ static void mount_disk(const struct container *container, struct disk *disk, con
         if ((super[INCOMPATIBLE] & NEEDS_RECOVERY) != 0) {
             close(mount_device("ext4", disk->loop, false, disk->serial));
         }
+        /* A root disk that was never mounted has no data to lose, and its mount flushes it. */
+        disk->traffic->skips_flushes = disk == container->disks && super[MOUNT_TIME] == 0;
         grow_unmounted(container->resize2fs, disk);
+        disk->traffic->skips_flushes = false;
     }
     attach(mount_device("ext4", disk->loop, disk->read_only, disk->serial), path, disk->read_only, disk->serial);
     close(disk->loop);

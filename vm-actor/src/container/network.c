@@ -89,13 +89,14 @@ static void enter(int namespace) {
     close(namespace);
 }
 
-void network_connect(const struct interface *interface, int index, pid_t init) {
+pid_t network_connect(const struct interface *interface, int index, pid_t init) {
     pid_t shim = getpid();
     int outer = interface->passt ? connect_to(interface->backend) : open_tap(interface->backend, true);
     int host = namespace_of(shim);
     enter(namespace_of(init));
     int inner = create_interface(interface, text("eth%d", index));
-    if (must(fork(), "start a network relay") == 0) {
+    pid_t relay = must(fork(), "start a network relay");
+    if (relay == 0) {
         struct relay in = {outer, inner, interface->passt, false}, out = {inner, outer, false, interface->passt};
         pthread_t thread;
         become_helper("stardust-net", inner, outer);
@@ -108,4 +109,5 @@ void network_connect(const struct interface *interface, int index, pid_t init) {
     enter(host);
     close(inner);
     close(outer);
+    return relay;
 }

@@ -22,6 +22,7 @@ enum { MAX_ITEMS = 128, USER_IDS = 65536 };
 
 struct traffic {
     _Atomic uint64_t read_bytes, written_bytes;
+    _Atomic bool skips_flushes;
 };
 
 struct disk {
@@ -102,8 +103,8 @@ int users_mapping(uid_t first);
 
 /* --- network.c --- */
 
-/* Creates an interface in the network namespace of `init`, and relays its frames until this process exits. */
-void network_connect(const struct interface *interface, int index, pid_t init);
+/* Creates an interface in the network namespace of `init`, and returns the process that relays its frames. */
+pid_t network_connect(const struct interface *interface, int index, pid_t init);
 
 /* --- control.c --- */
 

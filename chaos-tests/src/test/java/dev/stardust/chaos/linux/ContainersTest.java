@@ -71,7 +71,7 @@ class ContainersTest {
 
     @Test
     void containerIsIsolatedServesItsPortAndKeepsItsVolume() throws Exception {
-        user.out(RUN + "-d --name site -m 64MiB -p 8080:80 -v kept:/data box busybox httpd -f -h /etc");
+        user.out(RUN + "-d --name site -m 64MiB --read-only -p 8080:80 -v kept:/data box busybox httpd -f -h /etc");
         awaitPage(user.at().address());
         assertEquals(
                 System.getProperty("os.version") + "\nshifted\neth0\nlo\n137\n",
@@ -181,7 +181,6 @@ class ContainersTest {
         user.out("pause busy");
         assertEquals(
                 "1\n", hosts.shell().type(cgroups.formatted("cgroup.freeze")).out());
-        user.out("snapshot create busy");
         user.out("unpause busy");
         assertEquals("out\n", user.shell("busy", "cat /ro/file"));
         assertRefused("cannot", user.type("sleep busy"));

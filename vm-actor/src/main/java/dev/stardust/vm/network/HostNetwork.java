@@ -4,10 +4,12 @@ import dev.stardust.chunk.file.ProcessUser;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -24,6 +26,7 @@ import org.slf4j.LoggerFactory;
 public final class HostNetwork implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HostNetwork.class);
 
+    private static final long LINGER_S = 30;
     private static final Path TUN = Path.of("/dev/net/tun");
 
     private final NetworkSettings settings;
@@ -42,6 +45,12 @@ public final class HostNetwork implements AutoCloseable {
     private boolean kept;
 
     private NatRulesMonitor guard;
+
+    /** The number of {@link #linger} periods that have not expired. */
+    private int lingering;
+
+    /** Unused taps on the NAT bridge, which are kept while it lingers. */
+    private final Set<String> spareTaps = new HashSet<>();
 
     /** Loads the state file. Call {@link #recover} before any other method. */
     public HostNetwork(NetworkSettings settings, CommandRunner runner) {
@@ -113,7 +122,7 @@ public final class HostNetwork implements AutoCloseable {
         Predicate<GuestNic> over = nic -> !running.contains(nic.vm());
         state.nics().stream().filter(over.and(nic -> nic.socket() != null)).forEach(PasstNetwork::stop);
         NetworkState left = state.without(over);
-        if (state.nics().stream().anyMatch(nic -> nic.tap() != null)) {
+        if (state.subnet() != null || state.nics().stream().anyMatch(nic -> nic.tap() != null)) {
             Set<String> kept = left.nics().stream().map(GuestNic::tap).collect(Collectors.toSet());
             deleteTaps(tapsOnHost().filter(name -> !kept.contains(name)).toList());
         }
@@ -188,9 +197,10 @@ public final class HostNetwork implements AutoCloseable {
     private void createTap(GuestNic nic) {
         requireTaps(TUN);
         // Workers have no capabilities, and some kernels let them open only a tap that their user owns.
+        String add = "tuntap add dev " + nic.tap() + " mode tap vnet_hdr user " + ProcessUser.id() + "\n";
         runner.run(
                 List.of("ip", "-batch", "-"),
-                "tuntap add dev " + nic.tap() + " mode tap vnet_hdr user " + ProcessUser.id() + "\nlink set dev "
+                (spareTaps.remove(nic.tap()) ? "" : add) + "link set dev "
                         + nic.tap() + " address " + nic.tapMac() + " mtu " + nic.mtu() + " master " + nic.bridge()
                         + " up\n");
     }
@@ -304,16 +314,52 @@ public final class HostNetwork implements AutoCloseable {
         List<GuestNic> going = state.nics().stream().filter(gone).toList();
         going.stream().filter(nic -> nic.socket() != null).forEach(PasstNetwork::stop);
         going.forEach(ports::close);
-        deleteTaps(going.stream().map(GuestNic::tap).filter(Objects::nonNull).toList());
+        if (lingers()) {
+            going.stream().filter(GuestNic::behindNat).map(GuestNic::tap).forEach(spareTaps::add);
+        }
+        deleteTaps(going.stream()
+                .map(GuestNic::tap)
+                .filter(tap -> tap != null && !spareTaps.contains(tap))
+                .toList());
         saveState(state.without(gone));
-        if (going.stream().anyMatch(GuestNic::behindNat) && !state.behindNat().isEmpty()) {
+        if (going.stream().anyMatch(GuestNic::behindNat)
+                && (lingers() || !state.behindNat().isEmpty())) {
             boolean rules = going.stream().anyMatch(nic -> !nic.ports().isEmpty());
             nat.update(Subnet.parse(state.subnet()), state.behindNat(), rules);
         }
         removeUnusedNat();
     }
 
+    /**
+     * Keeps the NAT bridge and its taps for a while, even if they become unused. Creating and removing them takes longer
+     * than a short-lived container runs. Internal: not part of the supported API.
+     */
+    public synchronized void linger() {
+        lingering++;
+        CompletableFuture.delayedExecutor(LINGER_S, TimeUnit.SECONDS).execute(() -> stopLingering(1));
+    }
+
+    private boolean lingers() {
+        return lingering > 0 && natMade;
+    }
+
+    private synchronized void stopLingering(int periods) {
+        if (lingering > 0) {
+            lingering -= periods;
+            try {
+                removeUnusedNat();
+            } catch (NetworkException e) {
+                LOG.warn("cannot remove the unused NAT bridge: {}", e.getMessage());
+            }
+        }
+    }
+
     private void removeUnusedNat() {
+        if (lingers()) {
+            return;
+        }
+        deleteTaps(List.copyOf(spareTaps));
+        spareTaps.clear();
         if (state.subnet() != null && state.behindNat().isEmpty()) {
             natMade = false;
             stopGuard();
@@ -403,6 +449,7 @@ public final class HostNetwork implements AutoCloseable {
     /** Stops the port relays and the rule monitor. Interfaces and rules stay in place for running VMs. */
     @Override
     public synchronized void close() {
+        stopLingering(lingering);
         kept = false;
         stopGuard();
         ports.close();

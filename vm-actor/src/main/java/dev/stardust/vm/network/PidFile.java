@@ -38,7 +38,7 @@ public final class PidFile {
     public static void end(ProcessHandle process) {
         process.destroy();
         long start = System.nanoTime();
-        while (process.isAlive() && System.nanoTime() - start < STOP_DEADLINE_NS) {
+        while (holdsResources(process) && System.nanoTime() - start < STOP_DEADLINE_NS) {
             try {
                 Thread.sleep(POLL_MS);
             } catch (InterruptedException e) {
@@ -48,6 +48,17 @@ public final class PidFile {
         }
         if (process.isAlive()) {
             process.destroyForcibly();
+        }
+    }
+
+    /** A daemon stays a zombie until init collects it, which some inits do only every few seconds. */
+    private static boolean holdsResources(ProcessHandle process) {
+        try {
+            String status =
+                    Files.readString(Path.of("/proc/" + process.pid() + "/status"), StandardCharsets.ISO_8859_1);
+            return process.isAlive() && !(status.contains("\nState:\tZ") && status.contains("\nThreads:\t1\n"));
+        } catch (IOException e) {
+            return process.isAlive();
         }
     }
 }

@@ -39,6 +39,9 @@ public final class VmNetworks {
         if (!isUserNetwork(nic, driver)) {
             network.attach(spec.name(), index, nic.wanted(), nic.address());
         }
+        if (driver.has(Capability.HOST_KERNEL)) {
+            network.linger();
+        }
     }
 
     private static boolean isUserNetwork(ResolvedSpec.Nic nic, Driver driver) {
