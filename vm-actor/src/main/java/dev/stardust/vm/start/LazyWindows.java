@@ -7,6 +7,7 @@ import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.vm.driver.DaxWindow;
 import dev.stardust.vm.image.LayerFiles;
 import dev.stardust.vm.image.LayerParts;
+import dev.stardust.vm.worker.FileTree;
 import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -104,7 +105,7 @@ final class LazyWindows implements AutoCloseable {
 
     /** Notes that a VM no longer has a machine. Loading stops when no VM uses the window. */
     synchronized void release(Path vm) throws IOException {
-        Files.deleteIfExists(wanted(vm));
+        FileTree.delete(DaxWindow.readerDirectory(vm));
         for (Map.Entry<Path, MemoryArrival> window : arrivals.entrySet()) {
             MemoryArrival arrival = window.getValue();
             if (arrival.readers().remove(DaxWindow.readerDirectory(vm))
