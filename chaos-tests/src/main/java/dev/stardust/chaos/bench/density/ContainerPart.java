@@ -28,10 +28,15 @@ final class ContainerPart {
         List<String> stardust = ResidentCli.command(
                 Version.today(), node.cluster(), node.cluster().folder());
         run(podman, "load -i " + node.importDebian());
+        teardown.add(node::stop); // A killed node would leave its NAT bridge behind.
         Timings took = new Timings();
         for (int round = 0; round <= rounds; round++) {
             DensityNode.settle(1);
-            took.time("Stardust", () -> run(stardust, "run --rm --runtime container debian true"));
+            took.time("Stardust, with NAT", () -> run(stardust, "run --rm --runtime container debian true"));
+            DensityNode.settle(1);
+            took.time(
+                    "Stardust, without a network",
+                    () -> run(stardust, "run --rm --runtime container --net none debian true"));
             DensityNode.settle(1);
             took.time(PODMAN, () -> run(podman, "run --rm --pull never localhost/debian true"));
         }

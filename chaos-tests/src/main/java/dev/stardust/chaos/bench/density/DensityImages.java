@@ -56,7 +56,7 @@ final class DensityImages {
         List<String> digests = new ArrayList<>();
         try (TarArchiveOutputStream tar = open(file)) {
             for (Path layer : layers) {
-                String name = names.size() + ".tar";
+                String name = "%064x/layer.tar".formatted(names.size());
                 names.add(name);
                 tar.putArchiveEntry(new TarArchiveEntry(layer, name));
                 try (DigestInputStream in = new DigestInputStream(Files.newInputStream(layer), Sha256.begin())) {

@@ -62,6 +62,14 @@ record DensityNode(LocalCluster cluster, LocalCluster.Member member) {
         return server;
     }
 
+    /** Shuts the node down in an orderly way. */
+    void stop() {
+        LocalCluster.nodeProcesses(member)
+                .forEach(found -> ProcessHandle.of(found.pid()).ifPresent(ProcessHandle::destroy));
+        LocalCluster.await("the node exits", TIMEOUT_MS, () -> LocalCluster.nodeProcesses(member)
+                .isEmpty());
+    }
+
     /** Returns the node, its workers and their children. */
     List<ProcessHandle> processes() {
         return Stream.concat(LocalCluster.nodeProcesses(member).stream(), LocalCluster.workerProcesses(member).stream())
