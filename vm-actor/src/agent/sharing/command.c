@@ -16,7 +16,7 @@ enum { HOLE, SHARED, PRIVATE };
 enum { REQUEST_HEADER = 16, RANGE_BYTES = 16, HASH_AT = 16, HASH_BYTES = 32, MAX_RANGE_SECTORS = 1 << 18 };
 enum { FAILED = 1, NOT_FOUND = 3 };
 
-static const char no_window[] = "only the layers of a layered image can be mapped, and only by a kernel with DAX. Read it instead";
+static const char no_window[] = "only the layers of a layered image can be mapped, and only in a VM with a DAX window. Read it instead";
 
 struct response {
     uint8_t bytes[RESPONSE_BYTES]; /* the status, and then the data */
@@ -47,7 +47,7 @@ static const char *ask(uint32_t type, uint64_t offset, const uint8_t *payload, s
     case OK:
         return NULL;
     case NO_SUCH_CHUNK:
-        return "this VM has written to it, so it is not shared. Read it instead";
+        return "this VM has written to it, or a snapshot has just replaced its chunks. Run 'query' to see which parts are shared";
     case NO_WINDOW:
         return no_window;
     case UNSUPPORTED:

@@ -179,7 +179,7 @@ class PortableSharingTest {
             if (!startMapper()) {
                 return;
             }
-            System.out.println(operator.out("migrate mapper --to node-3"));
+            operator.out("migrate mapper --to node-3");
             awaitVerified("mapper");
             operator.out("snapshot create mapper --name mapped");
 

@@ -11,6 +11,7 @@ import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.NativeException;
 import dev.stardust.hypervisor.libc.OpenFlags;
+import java.io.File;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -35,6 +36,9 @@ public final class MappedChunks {
 
     /** Bounds the files that a guest leaves behind by mapping and unmapping in a loop. */
     private static final int REQUESTS_PER_SWEEP = 2_048;
+
+    /** This much, or half of a small file system, stays free for users that cannot fall back to a copy. */
+    private static final long RESERVE_BYTES = 256 << 20;
 
     private static final int LOCK_SHARED_NOW = 1 | 4;
 
@@ -81,6 +85,10 @@ public final class MappedChunks {
         }
         if (Files.notExists(directory)) {
             Files.createDirectory(directory); // Without its parent: plain content must not reach a disk.
+        }
+        File memory = directory.toFile();
+        if (memory.getUsableSpace() < Math.min(RESERVE_BYTES, memory.getTotalSpace() / 2)) {
+            throw new IOException("the file system of " + directory + " is nearly full");
         }
         ChunkCodec.decode(chunk.get(), content.address());
         AtomicFile.write(path, file -> {

@@ -16,6 +16,7 @@ public final class MappedMemory implements AutoCloseable {
     private static final int MAP_FIXED = 0x10;
     private static final int MAP_ANONYMOUS = 0x20;
     private static final int MAP_NORESERVE = 0x4000;
+    private static final int MADV_WILLNEED = 3;
     private static final int MADV_DONTNEED = 4;
     private static final int MADV_MERGEABLE = 12;
     private static final int MADV_NOHUGEPAGE = 15;
@@ -122,6 +123,15 @@ public final class MappedMemory implements AutoCloseable {
     public void drop(long at, long bytes) {
         checkPart(at, bytes);
         Libc.check(Libc.C.madvise(address + at, bytes, MADV_DONTNEED), "madvise");
+    }
+
+    /** Starts to read a range of a mapped file into the page cache. */
+    public void readAhead(long at, long bytes) {
+        checkPart(at, bytes);
+        long step = 128 << 10; // One call reads no more than the device's read-ahead size, and this is its default.
+        for (long from = at & -PAGE_SIZE; from < at + bytes; from += step) {
+            Libc.check(Libc.C.madvise(address + from, Math.min(step, at + bytes - from), MADV_WILLNEED), "madvise");
+        }
     }
 
     private void checkPart(long at, long bytes) {

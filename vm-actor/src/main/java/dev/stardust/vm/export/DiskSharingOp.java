@@ -3,9 +3,7 @@ package dev.stardust.vm.export;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.hypervisor.virtio.blk.BlockSettings;
-import dev.stardust.hypervisor.virtio.blk.DiskExtent;
 import dev.stardust.hypervisor.virtio.blk.SharingRequests;
-import dev.stardust.vm.driver.DaxWindow;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.worker.HostedMachine;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -16,7 +14,6 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Arrays;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
@@ -55,10 +52,6 @@ public final class DiskSharingOp {
         });
     }
 
-    private static boolean contains(DaxWindow.Part layer, DiskExtent chunk) {
-        return chunk.offset() >= layer.offset() && chunk.end() <= layer.offset() + layer.sizeBytes();
-    }
-
     private static byte[] execute(byte[] request, HostedMachine vm) throws IOException {
         int serialBytes = Math.min(request.length, BlockSettings.SERIAL_SIZE);
         String serial = new String(request, 0, serialBytes, StandardCharsets.US_ASCII).trim();
@@ -66,12 +59,8 @@ public final class DiskSharingOp {
         if (disk == null) {
             return new byte[] {NO_SUCH_DISK};
         }
-        // The DAX window already shows the layers, at the offsets that they have on the root disk.
-        DaxWindow dax = vm.spec().window();
-        List<DaxWindow.Part> layers = dax != null && serial.equals(Shape.disk(0)) ? dax.parts() : List.of();
-        SharingRequests.Mapper window = chunk -> layers.stream().anyMatch(layer -> contains(layer, chunk))
-                ? chunk.offset()
-                : SharingRequests.Mapper.NO_ADDRESS;
+        LayerMapper window =
+                new LayerMapper(serial.equals(Shape.disk(0)) ? vm.spec().window() : null);
         ByteBuffer response =
                 ByteBuffer.allocate(1 + SharingRequests.MAX_RESPONSE_BYTES).position(1);
         int status = new SharingRequests(disk, window)

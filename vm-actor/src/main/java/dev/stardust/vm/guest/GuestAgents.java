@@ -59,7 +59,6 @@ public final class GuestAgents {
     private final Executor loop;
     private final Executor threads;
     private final LongSupplier clockMs;
-
     private volatile BiConsumer<String, GuestAgent> onSetUp = (vm, agent) -> {};
 
     // Confined to the event loop.

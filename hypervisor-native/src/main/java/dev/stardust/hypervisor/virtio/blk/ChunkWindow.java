@@ -2,6 +2,7 @@ package dev.stardust.hypervisor.virtio.blk;
 
 import dev.stardust.hypervisor.memory.SharedWindow;
 import java.util.BitSet;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
 /**
@@ -14,8 +15,12 @@ public final class ChunkWindow implements AutoCloseable {
     /** The start of the hole below 4 GiB. The registers of devices begin 256 MiB above it. */
     static final long ADDRESS = 0xc000_0000L;
 
-    /** Each slot is a mapping of the worker, whose machines share the kernel's default limit of 65,530. */
     static final int SLOTS = 512;
+
+    /** Each used slot is a mapping of the worker, which must stay far below the kernel's default limit of 65,530. */
+    private static final int SLOTS_PER_PROCESS = 50 * SLOTS;
+
+    private static final AtomicInteger USED_IN_PROCESS = new AtomicInteger();
 
     private static final long SLOT_BYTES = DiskExtent.MAX_CHUNK_BYTES;
 
@@ -35,7 +40,7 @@ public final class ChunkWindow implements AutoCloseable {
     /** Returns the lowest free slot, or -1. One thread serves all disks of a machine, so the slot stays free. */
     synchronized int freeSlot() {
         int slot = used.nextClearBit(0);
-        return slot < SLOTS ? slot : -1;
+        return slot < SLOTS && USED_IN_PROCESS.get() < SLOTS_PER_PROCESS ? slot : -1;
     }
 
     synchronized void map(int slot, int fd) {
@@ -47,6 +52,7 @@ public final class ChunkWindow implements AutoCloseable {
         }
         window.map(slot * SLOT_BYTES, SLOT_BYTES, fd, 0);
         used.set(slot);
+        USED_IN_PROCESS.incrementAndGet();
     }
 
     private void create() {
@@ -62,6 +68,7 @@ public final class ChunkWindow implements AutoCloseable {
     synchronized void unmap(int slot) {
         window.unmap(slot * SLOT_BYTES, SLOT_BYTES);
         used.clear(slot);
+        USED_IN_PROCESS.decrementAndGet();
     }
 
     /** The vCPUs and devices must have stopped. */
@@ -70,6 +77,8 @@ public final class ChunkWindow implements AutoCloseable {
         if (window != null) {
             window.close();
             window = null;
+            USED_IN_PROCESS.addAndGet(-used.cardinality());
+            used.clear();
         }
     }
 }

@@ -3,7 +3,9 @@ package dev.stardust.hypervisor.virtio.blk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.ArrayList;
 import java.util.HexFormat;
+import java.util.List;
 
 /**
  * Validates and executes the requests of the disk sharing extension, whether they come from a virtqueue or from the
@@ -33,6 +35,11 @@ public final class SharingRequests {
 
         /** Returns the address of the chunk's first byte, or {@link #NO_ADDRESS}. */
         long map(DiskExtent chunk) throws IOException;
+
+        /** Loads the first part of a range if the guest reads it from a window. Returns where the rest starts. */
+        default long prefetch(long from, long to) throws IOException {
+            return from;
+        }
 
         /** Removes the mapping of the chunk with this hash that contains a byte of the disk. Returns false if there is none. */
         default boolean unmap(long offset, String hash) {
@@ -113,10 +120,11 @@ public final class SharingRequests {
         return BlockRequest.S_OK;
     }
 
-    private int prefetch(ByteBuffer request) {
+    private int prefetch(ByteBuffer request) throws IOException {
         if (!request.hasRemaining() || request.remaining() % BlockRequest.RANGE_SIZE != 0) {
             return BlockRequest.S_IOERR;
         }
+        List<long[]> ranges = new ArrayList<>();
         while (request.hasRemaining()) {
             long sector = request.getLong();
             long sectors = Integer.toUnsignedLong(request.getInt());
@@ -126,7 +134,13 @@ public final class SharingRequests {
                     || !contains(sector, sectors)) {
                 return BlockRequest.S_IOERR;
             }
-            disk.content().prefetch(sector * BlockDevice.SECTOR_SIZE, sectors * BlockDevice.SECTOR_SIZE);
+            ranges.add(new long[] {sector * BlockDevice.SECTOR_SIZE, (sector + sectors) * BlockDevice.SECTOR_SIZE});
+        }
+        for (long[] range : ranges) {
+            long rest = mapper.prefetch(range[0], range[1]);
+            if (rest < range[1]) {
+                disk.content().prefetch(rest, range[1] - rest);
+            }
         }
         return BlockRequest.S_OK;
     }

@@ -122,7 +122,9 @@ class BlockSharingTest {
     @Test
     void prefetchAcceptsOnlyRangesOfTheDisk() {
         assertEquals(S_OK, send(T_PREFETCH, 0, "7e00000000000000 02000000 00000000", 0));
-        assertEquals(S_IOERR, send(T_PREFETCH, 0, "7f00000000000000 02000000 00000000", 0));
+        assertEquals(
+                S_IOERR,
+                send(T_PREFETCH, 0, "0000000000000000 01000000 00000000 7f00000000000000 02000000 00000000", 0));
         assertEquals(S_IOERR, send(T_PREFETCH, 0, "0000000000000000 01000000 00000000".repeat(17), 0));
         assertEquals(1024, guest.disk.content().prefetchedBytes);
     }
