@@ -66,14 +66,13 @@ static void freeze(const struct container *container, int worker) {
 }
 
 /* Uses only the freezer of cgroup v2, whose processes can still be killed. */
-static int set_paused(const struct container *container, bool paused) {
+static bool set_paused(const struct container *container, bool paused) {
     for (int i = 0; i < container->cgroup_count; i++) {
         if (write_file(text("%s/cgroup.freeze", container->cgroups[i]), paused ? "1" : "0") == 0) {
-            return 0;
+            return true;
         }
     }
-    errno = EOPNOTSUPP;
-    return -1;
+    return false;
 }
 
 static void report_statistics(const struct container *container, int worker) {
@@ -97,7 +96,9 @@ void control_serve(const struct container *container, int worker, int nspawn_pid
     char request;
     while (poll(events, 2, -1) > 0 && events[1].revents == 0 && read_all(worker, &request, 1)) {
         if (request == PAUSE || request == RESUME) {
-            respond(worker, set_paused(container, request == PAUSE));
+            dprintf(worker, set_paused(container, request == PAUSE)
+                                ? "ok \n"
+                                : "error the host has no cgroup v2 freezer. Mount cgroup2 at /sys/fs/cgroup/unified, or use 'stardust stop'\n");
         } else if (request == FREEZE) {
             freeze(container, worker);
         } else if (request == THAW) {

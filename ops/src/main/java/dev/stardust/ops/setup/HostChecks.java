@@ -132,10 +132,11 @@ public final class HostChecks {
     /** A host without containers is healthy, because they are optional. */
     private Finding containers() {
         return ContainerSupport.warning()
-                .map(text -> Finding.warning(
-                        "containers",
-                        text.replaceFirst("^warning: ", ""),
-                        "echo +cpu +memory +pids | sudo tee /sys/fs/cgroup/cgroup.subtree_control"))
+                .map(
+                        text -> Finding.warning(
+                                "containers",
+                                text.replaceFirst("^warning: ([^.]*).*", "$1"),
+                                "echo +cpu +memory +pids | sudo tee /sys/fs/cgroup/cgroup.subtree_control  # with cgroup v1, mount them; then restart the node"))
                 .orElseGet(() -> Finding.ok(
                         "containers",
                         ContainerSupport.problem()

@@ -1,6 +1,7 @@
 package dev.stardust.scheduler.actor;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -9,6 +10,9 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
+import dev.stardust.vm.actor.Inventory;
+import dev.stardust.vm.actor.VmRecord;
+import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.ImageBoot;
 import dev.stardust.vm.catalog.ImageEntry;
@@ -17,8 +21,10 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StoredFile;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.DeploymentSpec;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** A host's kernel must never get a disk that a VM could write. */
@@ -99,6 +105,20 @@ class ContainerPlanTest {
         deploy(CONTAINER);
         deploy(VM.replace("/data", "/data, readOnly: true"));
         assertEquals(true, Picture.of(state).volumes().get("data").mountable());
+    }
+
+    @Test
+    void recoveryTrustsOnlyTheVolumesThatContainersStillHold() {
+        deploy(CONTAINER);
+        VmRecord record = VmRecord.of("box", Picture.of(state).vms().get("box").spec(), 1, VmState.RUNNING, "");
+        remove("box");
+        apply(List.of(
+                Kind.VOLUMES.delete("data"),
+                Kind.VOLUMES.put("idle", new VolumeEntry("a", 64).withMountable(true)),
+                Kind.RECLAIMS.put("a", "")));
+        apply(Inventory.reclaim("a", Map.of("box", record), Picture.of(state)).then());
+        assertEquals(true, Picture.of(state).volumes().get("data").mountable());
+        assertNull(Picture.of(state).volumes().get("idle").mountable());
     }
 
     @Test

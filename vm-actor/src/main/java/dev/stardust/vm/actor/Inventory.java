@@ -4,17 +4,21 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
+import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.worker.MachineInfo;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Predicate;
 
@@ -118,6 +122,16 @@ public final class Inventory {
             return new Change<>(when, then, null);
         }
         then.add(Kind.RECLAIMS.delete(self));
+        // Since the backup a VM may have written to any volume that no container holds.
+        Set<String> held = ContainerRules.heldVolumes(
+                records.values().stream().map(VmRecord::spec).toList());
+        Map<String, VolumeEntry> volumes = new TreeMap<>();
+        picture.volumes().forEach((name, volume) -> {
+            if (volume.host().equals(self) && volume.mountable() != null && !held.contains(name)) {
+                when.add(picture.unchanged(Kind.VOLUMES, name));
+                volumes.put(name, volume.withMountable(false));
+            }
+        });
         records.forEach((vm, record) -> {
             Placement known = picture.placements().get(vm);
             when.add(picture.unchanged(Kind.PLACEMENTS, vm));
@@ -143,21 +157,20 @@ public final class Inventory {
                 record.spec()
                         .extras()
                         .volumes()
-                        .forEach(volume -> then.add(Kind.VOLUMES.put(
-                                volume.name(),
-                                new VolumeEntry(
-                                        self,
-                                        volume.sizeMib(),
-                                        volume.content(),
-                                        null,
-                                        picture.find(Kind.VOLUMES, volume.name())
-                                                .map(VolumeEntry::replicated)
-                                                .orElse(null)))));
+                        .forEach(volume -> volumes.put(volume.name(), reclaimed(self, volume, picture, held)));
             } else {
                 then.add(Kind.LEFT_BEHIND.put(self + "/" + vm, Long.toString(record.epoch())));
             }
         });
+        volumes.forEach((name, volume) -> then.add(Kind.VOLUMES.put(name, volume)));
         return new Change<>(when, then, null);
+    }
+
+    private static VolumeEntry reclaimed(
+            String self, VolumeMount mount, Picture picture, Set<String> heldByContainers) {
+        VolumeEntry known = picture.volumes().get(mount.name());
+        return new VolumeEntry(self, mount.sizeMib(), mount.content(), null, known == null ? null : known.replicated())
+                .withMountable(heldByContainers.contains(mount.name()) && (known == null || known.mountable() != null));
     }
 
     /**

@@ -53,6 +53,7 @@ record VmAdoption(LocalVmHost host, VmRecords records, Workers workers, HotplugH
                     inUse.add(saved.memory());
                     takeOver(record.name(), () -> host.memories().resume(saved, host.folder(record.name())));
                 });
+                parts.requests().containers().adopt(record.spec());
                 takeOver(record.name(), () -> parts.requests().windows().resume(record.spec()));
                 takeOver(record.name(), () -> host.disks().resume(record.spec(), host.folder(record.name())));
             }

@@ -130,13 +130,24 @@ public final class ContainerRules {
 
     /** Returns the entry of a volume that is created for this mount. */
     public static VolumeEntry newVolume(String host, ResolvedSpec spec, VolumeMount mount) {
-        return new VolumeEntry(host, mount.sizeMib(), mount.content())
-                .withMountable(isContainer(spec) || (mount.readOnly() && mount.content() == null));
+        return new VolumeEntry(host, mount.sizeMib(), mount.content()).withMountable(isContainer(spec));
     }
 
     /** Returns the entry that a volume must have before that VM or container may use it. */
     public static VolumeEntry usedBy(ResolvedSpec spec, VolumeMount mount, VolumeEntry volume) {
         return isContainer(spec) || mount.readOnly() ? volume : volume.withMountable(false);
+    }
+
+    /** Returns the volumes that one of these containers uses and none of these VMs can write to. */
+    public static Set<String> heldVolumes(List<ResolvedSpec> specs) {
+        Set<String> rawWritten =
+                specs.stream().flatMap(ContainerRules::rawWritten).collect(Collectors.toSet());
+        return specs.stream()
+                .filter(ContainerRules::isContainer)
+                .flatMap(spec -> spec.extras().volumes().stream())
+                .map(VolumeMount::name)
+                .filter(name -> !rawWritten.contains(name))
+                .collect(Collectors.toSet());
     }
 
     private static Stream<String> rawWritten(ResolvedSpec spec) {

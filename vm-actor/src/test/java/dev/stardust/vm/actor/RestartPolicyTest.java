@@ -2,6 +2,9 @@ package dev.stardust.vm.actor;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Rules;
 import java.util.List;
 import java.util.Map;
@@ -10,9 +13,11 @@ import org.junit.jupiter.api.Test;
 
 class RestartPolicyTest {
     private static final String BOOT = "this boot";
-    private static final VmRecord FAILED = VmRecord.of("vm", null, 1, VmState.FAILED, "");
+    private static final ResolvedSpec SPEC =
+            new ResolvedSpec("vm", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), null, null, null, null, null, false, null);
+    private static final VmRecord FAILED = VmRecord.of("vm", SPEC, 1, VmState.FAILED, "");
     private static final VmRecord DONE =
-            VmRecord.of("vm", null, 1, VmState.ENDED, "").withExitCode(0);
+            VmRecord.of("vm", SPEC, 1, VmState.ENDED, "").withExitCode(0);
 
     private static Rules rules(Rules.Restart restart, int tries) {
         return new Rules(restart, tries, Rules.Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false);

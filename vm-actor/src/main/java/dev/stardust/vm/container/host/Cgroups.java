@@ -100,7 +100,7 @@ final class Cgroups {
         return missing.isEmpty()
                 ? ""
                 : "warning: the host cannot enforce the container's limits on " + String.join(", ", missing)
-                        + ". Enable the cgroup controllers of these names, and restart the node and the container";
+                        + ". Enable these cgroup controllers, as 'stardust doctor' on that host shows, and restart the node and the container";
     }
 
     private static boolean set(List<Path> groups, String file, long value) {

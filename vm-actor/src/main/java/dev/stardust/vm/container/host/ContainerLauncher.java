@@ -4,6 +4,7 @@ import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.container.ContainerDriver;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.initramfs.Initramfs;
 import dev.stardust.vm.layout.DataLayout;
 import java.io.BufferedReader;
@@ -122,7 +123,14 @@ public final class ContainerLauncher {
         Files.move(unfinished, programs.resolve(name), StandardCopyOption.ATOMIC_MOVE);
     }
 
-    /** Returns which limits of a container that this process has started are not enforced, or an empty string. */
+    /** Takes over a container that kept running while the node was down. Does nothing for a VM. */
+    public void adopt(ResolvedSpec spec) {
+        if (spec.hypervisor().has(Capability.HOST_KERNEL)) {
+            ContainerSupport.warning().ifPresent(warning -> warnings.put(spec.name(), warning));
+        }
+    }
+
+    /** Returns which limits of a container are not enforced, or an empty string. */
     public String warning(String name) {
         return warnings.getOrDefault(name, "");
     }

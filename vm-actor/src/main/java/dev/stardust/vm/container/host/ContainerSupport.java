@@ -7,6 +7,7 @@ import dev.stardust.vm.qemu.Programs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -58,6 +59,14 @@ public final class ContainerSupport {
                 .filter(line -> line.startsWith("CapEff:"))
                 .noneMatch(line -> (Long.parseUnsignedLong(line.split("\\s+")[1], 16) >> CAP_SYS_ADMIN & 1) != 0)) {
             return Optional.of("its node lacks CAP_SYS_ADMIN. Start the node with the full privileges of root");
+        }
+        Path modules = root.resolve("lib/modules/" + release + "/modules.dep");
+        for (String type : List.of("erofs", "overlay", "ext4")) {
+            if (!Files.readString(root.resolve("proc/filesystems")).contains("\t" + type + "\n")
+                    && !(Files.exists(modules) && Files.readString(modules).contains("/" + type + ".ko"))) {
+                return Optional.of("its kernel lacks the " + type
+                        + " file system. Install that kernel module and restart the node");
+            }
         }
         return Stream.of("dev/fuse", "dev/loop-control", "dev/net/tun")
                 .filter(device -> !Files.exists(root.resolve(device)))
