@@ -218,6 +218,8 @@ class PortableLayersTest {
         cli("image", "save", "-o", saved, "lay-b");
         assertContains(cli("image", "import", "--name", "lay-c", saved), "layers already stored: 2 of 2");
         assertEquals("1\nnew\n", runOnce("lay-c", "ls /many"));
+        cli("commit", "--flat", "lay-flat", "lay-d");
+        assertContains(runOnce("lay-d", "cat /many/new /proc/mounts"), "/dev/vda / ext4");
     }
 
     @Test

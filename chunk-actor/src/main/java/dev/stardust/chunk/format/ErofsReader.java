@@ -14,17 +14,41 @@ import java.util.Map;
  */
 final class ErofsReader {
     /** Holes cost a hostile layer nothing, so its size alone does not bound the memory. */
-    private static final long MAX_XATTR_BYTES = 64 << 20;
+    private static final long MAX_TEXT_BYTES = 64 << 20;
 
     private final StoredBytes disk;
     private final LayerTable.Layer layer;
     private final ByteBuffer superblock;
     private final Map<Long, FileNode> nodes = new HashMap<>();
+    private final Budget budget;
     private long usedBytes;
-    private long xattrBytes;
-    private int names;
+
+    /** Limits the memory of all layers that are read into one tree. */
+    static final class Budget {
+        private final int maxFiles;
+        private int files;
+        private long textBytes;
+
+        Budget(int maxFiles) {
+            this.maxFiles = maxFiles;
+        }
+
+        private void take(int moreFiles, long moreBytes) throws BadArchiveException {
+            files += moreFiles;
+            textBytes += moreBytes;
+            if (files > maxFiles || textBytes > MAX_TEXT_BYTES) {
+                throw new BadArchiveException("the layers have more than " + maxFiles + " files, or more than "
+                        + (MAX_TEXT_BYTES >> 20) + " MiB of names and extended attributes");
+            }
+        }
+    }
 
     ErofsReader(StoredBytes disk, LayerTable.Layer layer) throws IOException {
+        this(disk, layer, new Budget(Erofs.MAX_FILES));
+    }
+
+    ErofsReader(StoredBytes disk, LayerTable.Layer layer, Budget budget) throws IOException {
+        this.budget = budget;
         this.disk = disk;
         this.layer = layer;
         require(layer.sizeBytes() <= ArchiveImage.MAX_BYTES, "is too large");
@@ -45,7 +69,8 @@ final class ErofsReader {
     }
 
     private FileNode inode(long nid, int depth, boolean withEntries) throws IOException {
-        require(++names <= Erofs.MAX_FILES && depth <= MergedTree.MAX_DEPTH, "has too many files or levels");
+        budget.take(1, 0);
+        require(depth <= MergedTree.MAX_DEPTH, "has too many levels of directories");
         FileNode known = nodes.get(nid);
         if (known != null) {
             require(!known.isDirectory(), "has a directory with two names");
@@ -75,6 +100,7 @@ final class ErofsReader {
             case REGULAR -> node.with(new Stored(disk, claim(data, size), size));
             case SYMLINK -> {
                 require(size < MergedTree.MAX_PATH, "has an overlong symbolic link");
+                budget.take(0, size);
                 node.to(text(read(data, (int) size), 0, (int) size));
             }
             case DIRECTORY -> {
@@ -103,6 +129,7 @@ final class ErofsReader {
                     !name.isEmpty() && name.length() <= MergedTree.MAX_NAME && !name.contains("/"),
                     "has an invalid file name");
             if (!name.equals(".") && !name.equals("..")) {
+                budget.take(0, name.length());
                 directory.put(name, inode(block.getLong(at), depth + 1, true));
             }
         }
@@ -114,8 +141,7 @@ final class ErofsReader {
             return offset;
         }
         ByteBuffer in = read(offset, Erofs.XATTR_HEADER_BYTES + (count - 1) * Erofs.XATTR_ALIGNMENT);
-        xattrBytes += in.limit();
-        require(xattrBytes <= MAX_XATTR_BYTES, "has too many extended attributes");
+        budget.take(0, in.limit());
         in.position(Erofs.XATTR_HEADER_BYTES);
         while (in.hasRemaining()) {
             byte[] name = new byte[in.get() & 0xff];

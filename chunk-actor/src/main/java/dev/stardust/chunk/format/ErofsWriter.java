@@ -85,8 +85,8 @@ final class ErofsWriter {
 
     private Inode collect(FileNode node, Inode parent) throws BadArchiveException {
         if (++names > Erofs.MAX_FILES) {
-            throw new BadArchiveException(
-                    "a layer has more than " + Erofs.MAX_FILES + " files: import the image with --flat");
+            throw new BadArchiveException("a layer has more than " + Erofs.MAX_FILES
+                    + " files: remove files, or use --flat if this is an import");
         }
         if (byNode.containsKey(node)) {
             return byNode.get(node);

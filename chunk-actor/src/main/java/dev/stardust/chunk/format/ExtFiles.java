@@ -252,6 +252,7 @@ public final class ExtFiles {
                         (sum, size) ->
                                 sum + Math.min(size, Manifest.MAX_SIZE_BYTES - Math.min(sum, Manifest.MAX_SIZE_BYTES)));
         if (FreeSpaceReserve.missing(folder, bytes) > 0) {
+            refuseOversizedFile();
             throw new DiskFullException(folder);
         }
         nodes.forEach((inode, node) -> {
@@ -274,6 +275,20 @@ public final class ExtFiles {
             } else {
                 node.to(FileNames.of(Files.readAllBytes(copy)));
             }
+        }
+    }
+
+    /** Names a file that cannot be copied even alone, which is usually a sparse one. */
+    private void refuseOversizedFile() throws IOException {
+        Map.Entry<Long, Long> largest = Collections.max(sizes.entrySet(), Map.Entry.comparingByValue());
+        if (largest.getValue() > 1L << 30 && FreeSpaceReserve.missing(folder, largest.getValue()) > 0) {
+            tree.walk((path, node) -> {
+                if (node.equals(nodes.get(largest.getKey()))) {
+                    throw new BadArchiveException("the host has no space to copy the file '"
+                            + printable(path.substring(path.lastIndexOf('/') + 1)) + "' (" + (largest.getValue() >> 20)
+                            + " MiB with its holes): remove it, or free space");
+                }
+            });
         }
     }
 

@@ -27,20 +27,27 @@ public final class LayerCommit {
     private static final Pattern HOST_KEY = Pattern.compile("ssh_host_.*_key.*");
 
     private final ChunkTier chunks;
+    private final KnownLayers known;
     private final Path folder;
     private final LayerStack stack;
 
     /** Prepares one commit. The caller must clean up the temporary files in {@code folder}. */
-    public LayerCommit(ChunkTier chunks, Path folder) {
+    public LayerCommit(ChunkTier chunks, KnownLayers known, Path folder) {
+        this.known = known;
         this.chunks = chunks;
         this.folder = folder;
         stack = new LayerStack(chunks);
     }
 
     /** Commits a layered disk. If its table is full, the changes are merged into its top layer. */
-    public ImportResult ofLayered(Manifest manifest, KnownLayers known) throws IOException {
+    public ImportResult ofLayered(Manifest manifest) throws IOException {
         LayeredDisk disk =
                 LayeredDisk.open(manifest, chunks).orElseThrow(() -> LayerTable.damaged("it has no layer table"));
+        FileNode image = disk.merged(disk.layers().size());
+        return onLayers(disk, image, Overlay.withWritable(image, extract(disk.copyWritable(folder))));
+    }
+
+    private ImportResult onLayers(LayeredDisk disk, FileNode image, FileNode now) throws IOException {
         int count = disk.layers().size();
         int kept = Math.min(count, LayerTable.MAX_LAYERS - 1);
         for (LayerTable.Layer layer : disk.layers().subList(0, kept)) {
@@ -52,8 +59,7 @@ public final class LayerCommit {
                 stack.add(disk.tree(layer));
             }
         }
-        FileNode image = disk.merged(count);
-        FileNode now = Overlay.withWritable(image, extract(disk.copyWritable(folder)));
+
         removeIdentity(image, now);
         stack.add(TreeDiff.between(kept == count ? image : disk.merged(kept), now));
         return stack.finish(folder);
@@ -62,15 +68,21 @@ public final class LayerCommit {
     /**
      * Commits a disk that is one ext4 file system.
      *
-     * @param origin the image that the disk was created from, which becomes the first layer; null if it is unknown
+     * @param origin the image, flat or layered, that the disk was created from; null if it is unknown
      */
     public ImportResult ofFlat(Manifest disk, Manifest origin) throws IOException {
+        FileNode now = extract(StoredExt4.copy(disk, 0, chunks, folder));
+        LayeredDisk layered =
+                origin == null ? null : LayeredDisk.open(origin, chunks).orElse(null);
+        if (layered != null) {
+            return onLayers(layered, layered.merged(layered.layers().size()), now);
+        }
         FileNode image = new FileNode(Kind.DIRECTORY);
         if (origin != null) {
             image = extract(StoredExt4.copy(origin, 0, chunks, folder));
             stack.add(TreeDiff.between(new FileNode(Kind.DIRECTORY), image));
         }
-        FileNode now = extract(StoredExt4.copy(disk, 0, chunks, folder));
+
         removeIdentity(image, now);
         stack.add(TreeDiff.between(image, now));
         return stack.finish(folder);
@@ -94,7 +106,7 @@ public final class LayerCommit {
         if (ssh != null && ssh.isDirectory()) {
             // Empty files remain, because the agent generates host keys only for an image that has some.
             for (String name : List.copyOf(ssh.children().keySet())) {
-                if (HOST_KEY.matcher(name).matches()) {
+                if (HOST_KEY.matcher(name).matches() && ssh.child(name).kind() == Kind.REGULAR) {
                     ssh.put(name, new FileNode(Kind.REGULAR).owned(0600, 0, 0, 0));
                 }
             }

@@ -35,6 +35,7 @@ final class LayerStack {
     private final CountingSink sink = new CountingSink();
     private final List<LayerTable.Layer> layers = new ArrayList<>();
     private final Manifest.Builder extents = Manifest.builder(Manifest.MAX_SIZE_BYTES);
+    private final ErofsReader.Budget budget = new ErofsReader.Budget(Erofs.MAX_FILES);
     private long end = LayerTable.BYTES;
     private FileNode merged = new FileNode(Kind.DIRECTORY);
     private int mergedLayers;
@@ -49,8 +50,8 @@ final class LayerStack {
 
     void add(StoredLayer layer) throws BadArchiveException {
         if (extents.count() + layer.extents().count() > MAX_EXTENTS) {
-            throw new BadArchiveException(
-                    "the layers have more than " + MAX_EXTENTS + " chunks in total: import the image with --flat");
+            throw new BadArchiveException("the layers have more than " + MAX_EXTENTS
+                    + " chunks in total: remove files, or use --flat if this is an import");
         }
         layers.add(new LayerTable.Layer(end, layer.extents().sizeBytes(), layer.diffId(), layer.context()));
         extents.addAll(end, layer.extents());
@@ -80,7 +81,7 @@ final class LayerStack {
         if (mergedLayers < layers.size()) {
             StoredBytes disk = stored();
             for (; mergedLayers < layers.size(); mergedLayers++) {
-                merged = Overlay.withLayer(merged, new ErofsReader(disk, layers.get(mergedLayers)).root(true));
+                merged = Overlay.withLayer(merged, new ErofsReader(disk, layers.get(mergedLayers), budget).root(true));
             }
         }
         return merged;

@@ -69,8 +69,8 @@ public final class LayeredDisk {
     /** Returns the stamps of the files that the guest sees, as {@link ExtFiles#stamps} does. */
     public SortedMap<String, ExtFiles.Stamp> stamps(Path folder) throws IOException {
         Path writable = copyWritable(folder);
-        return FileStamps.of(
-                Overlay.withWritable(merged(layers().size()), ExtFiles.list(writable, 0, writable.getParent())));
+        return FileStamps.of(Overlay.withWritable(
+                merged(layers().size(), ExtFiles.MOST_STAMPS), ExtFiles.list(writable, 0, writable.getParent())));
     }
 
     FileNode tree(LayerTable.Layer layer) throws IOException {
@@ -79,9 +79,14 @@ public final class LayeredDisk {
 
     /** Returns the merged tree of the lowest layers. */
     FileNode merged(int count) throws IOException {
+        return merged(count, Erofs.MAX_FILES);
+    }
+
+    FileNode merged(int count, int maxFiles) throws IOException {
+        ErofsReader.Budget budget = new ErofsReader.Budget(maxFiles);
         FileNode root = new FileNode(Kind.DIRECTORY);
         for (LayerTable.Layer layer : layers().subList(0, count)) {
-            root = Overlay.withLayer(root, tree(layer));
+            root = Overlay.withLayer(root, new ErofsReader(bytes, layer, budget).root(true));
         }
         return root;
     }

@@ -3,6 +3,7 @@ package dev.stardust.chunk.format;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -222,7 +223,7 @@ class LayeredImportTest {
                 layer(store(new TestTar().file("a", "guest").bytes()), 0), claimed, LayerTable.ANY_CONTEXT));
 
         ImportResult committed =
-                new LayerCommit(store, dir).ofLayered(forged.finish(dir).manifest(), known);
+                new LayerCommit(store, known, dir).ofLayered(forged.finish(dir).manifest());
 
         assertEquals("guest", text(files(committed).find("a")));
         assertNotEquals(claimed, disk(committed).layers().get(0).diffId());
@@ -249,7 +250,7 @@ class LayeredImportTest {
                 .flatten(dir)
                 .manifest();
 
-        LayeredDisk committed = disk(new LayerCommit(store, dir).ofFlat(guest, image));
+        LayeredDisk committed = disk(new LayerCommit(store, known, dir).ofFlat(guest, image));
 
         FileNode top = committed.tree(committed.layers().get(1));
         assertEquals(
@@ -310,5 +311,27 @@ class LayeredImportTest {
             assertArrayEquals(new byte[] {'s'}, tar.content().readAllBytes());
         }
         assertTrue(read.get() < 4096, read + " bytes");
+    }
+
+    @Test
+    void commitOfAFlatCopyKeepsTheLayersOfItsImage() throws IOException {
+        ImportResult image = store(
+                        new TestTar().file("a", "a").bytes(),
+                        new TestTar().file("b", "b").bytes())
+                .disk();
+        LayeredDisk committed = disk(new LayerCommit(store, known, dir)
+                .ofFlat(disk(image).flatten(dir).manifest(), image.manifest()));
+        assertEquals(disk(image).layers(), committed.layers().subList(0, 2));
+        assertEquals(Map.of(), committed.tree(committed.layers().get(2)).children());
+    }
+
+    @Test
+    void fileLimitAppliesToAllLayersTogether() throws IOException {
+        LayeredDisk disk = disk(store(
+                        new TestTar().file("a", "a").bytes(),
+                        new TestTar().file("b", "b").bytes())
+                .disk());
+        disk.merged(1, 3);
+        assertThrows(BadArchiveException.class, () -> disk.merged(2, 3));
     }
 }

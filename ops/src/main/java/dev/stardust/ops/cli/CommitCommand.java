@@ -22,6 +22,9 @@ final class CommitCommand extends ResultCommand<JsonNode> {
             description = "Record this comment in the image's history.")
     private String message;
 
+    @Option(names = "--flat", description = "Merge all layers into one ext4 file system.")
+    private boolean flat;
+
     @Parameters(index = "0", paramLabel = "VM", description = "Name of the VM.")
     private String vm;
 
@@ -31,7 +34,10 @@ final class CommitCommand extends ResultCommand<JsonNode> {
     @Override
     JsonNode fetch(ApiClient client) {
         return Jobs.await(
-                client, client.tree(Images.COMMIT, new Images.Commit(image, message), "", vm), image, state -> {});
+                client,
+                client.tree(Images.COMMIT, new Images.Commit(image, message, flat), "", vm),
+                image,
+                state -> {});
     }
 
     @Override

@@ -98,8 +98,9 @@ public final class Images {
      *
      * @param name the name of the new image
      * @param message a comment for the image's history
+     * @param flat whether to merge all layers into one ext4 file system
      */
-    public record Commit(@Needed String name, String message) {}
+    public record Commit(@Needed String name, String message, boolean flat) {}
 
     /** The name of the imported kernel that a VM is to boot. */
     public record KernelChoice(@Needed String kernel) {}

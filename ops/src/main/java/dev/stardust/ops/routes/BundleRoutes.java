@@ -358,6 +358,9 @@ final class BundleRoutes {
                         requireTrust(file, request);
                         BundleContents contents = contents(file, request.key());
                         PackedVm packed = contents.vm();
+                        if (packed.vm().linux() != null && packed.vm().linux().layered()) {
+                            picture.requireLevel(HostEntry.DENSITY_LEVEL);
+                        }
                         if (packed.vm().hypervisor().has(Capability.HOST_KERNEL)) {
                             picture.requireLevel(HostEntry.DENSITY_LEVEL);
                             requireMountable(file);

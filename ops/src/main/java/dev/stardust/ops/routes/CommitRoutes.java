@@ -4,6 +4,7 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.format.BadArchiveException;
 import dev.stardust.chunk.format.BuildStep;
 import dev.stardust.chunk.format.LayerCommit;
+import dev.stardust.chunk.format.LayeredDisk;
 import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
@@ -20,6 +21,7 @@ import dev.stardust.vm.catalog.ImageBoot;
 import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.ImageOrigin;
+import dev.stardust.vm.catalog.Kernels;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -32,6 +34,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -80,7 +83,7 @@ final class CommitRoutes {
                     return member.snapshots()
                             .keep(picture, vm, new Keeping(true, true, 0))
                             .thenCompose(saved -> oneAtATime.run(() -> member.withFiles(() ->
-                                    store(picture, spec, saved.spec().disks().get(0), request.message()))));
+                                    store(picture, spec, saved.spec().disks().get(0), request))));
                 })
                 .thenCompose(stored -> images.register(request.name(), stored));
     }
@@ -99,7 +102,7 @@ final class CommitRoutes {
         }
     }
 
-    private ImageRoutes.Stored store(Picture picture, ResolvedSpec vm, ResolvedSpec.Disk saved, String message)
+    private ImageRoutes.Stored store(Picture picture, ResolvedSpec vm, ResolvedSpec.Disk saved, Images.Commit request)
             throws IOException {
         String origin = vm.disks().get(0).origin();
         Optional<ImageEntry> parent = picture.all(Kind.IMAGES).values().stream()
@@ -108,22 +111,28 @@ final class CommitRoutes {
         ChunkTier chunks = node.get().chunks().tier();
         try (TempDirectory work = TempDirectory.create(settings)) {
             Manifest disk = ManifestStore.read(ChunkId.ofHex(saved.manifest()), chunks);
-            LayerCommit commit = new LayerCommit(chunks, work.path());
+            LayerCommit commit = new LayerCommit(chunks, LayerChoice.knownLayers(picture, chunks), work.path());
             // An origin that is not an image may be an earlier state of the VM, with files that were deleted since.
-            ImportResult result = vm.linux().layered()
-                    ? commit.ofLayered(disk, LayerChoice.knownLayers(picture, chunks))
-                    : commit.ofFlat(
-                            disk, parent.isPresent() ? ManifestStore.read(ChunkId.ofHex(origin), chunks) : null);
+            Manifest image = parent.isEmpty()
+                    ? null
+                    : ManifestStore.read(ChunkId.ofHex(parent.get().manifest()), chunks);
+            ImportResult result = vm.linux().layered() ? commit.ofLayered(disk) : commit.ofFlat(disk, image);
+            if (request.flat()) {
+                result = LayeredDisk.fetch(result.root(), chunks).flatten(work.path());
+            }
             String now = Instant.now().truncatedTo(ChronoUnit.SECONDS).toString();
-            List<BuildStep> steps = new BuildStep(now, "stardust commit " + vm.name(), message)
+            List<BuildStep> steps = new BuildStep(now, "stardust commit " + vm.name(), request.message())
                     .after(parent.map(ImageEntry::origin)
                             .map(ImageOrigin::steps)
                             .orElse(List.of()));
             ImageBoot boot = new ImageBoot(
-                    parent.map(ImageEntry::boot).map(ImageBoot::kernel).orElse(null),
+                    kernel(
+                            picture.kernels(),
+                            vm.linux(),
+                            parent.map(ImageEntry::boot).map(ImageBoot::kernel).orElse(null)),
                     null,
                     ImageBoot.WHOLE_DISK,
-                    ImageBoot.LAYERS,
+                    request.flat() ? ImageBoot.EXT4 : ImageBoot.LAYERS,
                     vm.linux().init(),
                     vm.linux().args(),
                     defaults(
@@ -137,6 +146,22 @@ final class CommitRoutes {
             throw new ClusterException(
                     ErrorCode.REFUSED, "cannot commit VM " + vm.name() + ": " + Names.printable(e.getMessage()), e);
         }
+    }
+
+    /** Returns the name of the VM's kernel, or null for the default. {@code ofImage} applies if that kernel is gone. */
+    private static String kernel(Kernels kernels, ImageLinux linux, String ofImage) {
+        List<String> names = kernels.byName().entrySet().stream()
+                .filter(each -> linux.kernel() != null
+                        && each.getValue()
+                                .image()
+                                .manifest()
+                                .equals(linux.kernel().manifest())
+                        && Objects.equals(each.getValue().modules(), linux.modules()))
+                .map(Map.Entry::getKey)
+                .sorted()
+                .toList();
+        String inherited = ofImage == null ? kernels.standard() : ofImage;
+        return names.isEmpty() || names.stream().anyMatch(name -> name.equals(inherited)) ? ofImage : names.get(0);
     }
 
     /** Keeps the settings that an image can have, which excludes secrets. */

@@ -167,7 +167,11 @@ final class RegistryRoutes {
         ImageRoutes.Stored stored;
         try {
             BootRequest starts = boot == null ? BootRequest.AUTO : boot;
-            LayerChoice choice = LayerChoice.of(starts, picture, member.chunks().tier());
+            // Its VMs may depend on a root that is not an overlay.
+            boolean staysFlat = there != null && there.boot() != null && !there.layered() && starts.rootType() == null;
+            LayerChoice choice = staysFlat
+                    ? LayerChoice.FLAT
+                    : LayerChoice.of(starts, picture, member.chunks().tier());
             image.fetch(layers(), choice.known(), job::progress);
             stored = images.store(layout, reference.toString(), starts, choice, picture, job);
         } finally {

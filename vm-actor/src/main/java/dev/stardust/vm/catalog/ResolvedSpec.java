@@ -306,7 +306,12 @@ public record ResolvedSpec(
                 spec.base() == null ? null : picture.all(Kind.SNAPSHOTS).get(spec.base());
         return snapshot != null
                 ? snapshot.begin(spec)
-                : of(spec, picture.all(Kind.IMAGES), picture.all(Kind.BASES), picture.kernels(), sizes);
+                : of(
+                        spec,
+                        picture.all(Kind.IMAGES),
+                        picture.all(Kind.BASES),
+                        picture.kernels(),
+                        SpecResolver.keepingRoot(picture.vms().get(spec.name()), sizes));
     }
 
     /**

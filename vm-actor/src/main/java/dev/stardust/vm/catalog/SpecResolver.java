@@ -70,6 +70,31 @@ final class SpecResolver {
         return start == null ? null : ImageLinux.of(start, kernels, spec.name());
     }
 
+    /**
+     * Keeps the form, layered or flat, in which an existing VM has its image. Otherwise a new default kernel could look
+     * like a new image, for which an update replaces the disk.
+     */
+    static Sizes keepingRoot(VmEntry existing, Sizes sizes) {
+        List<Disk> disks =
+                existing == null ? List.of() : existing.asMade().spec().disks();
+        return disks.isEmpty() ? sizes : new KeptRoot(disks.get(0).origin(), sizes);
+    }
+
+    record KeptRoot(String origin, Sizes sizes) implements Sizes {
+        @Override
+        public String larger(String manifest, long sizeBytes) {
+            return sizes.larger(manifest, sizeBytes);
+        }
+
+        @Override
+        public ImageEntry mountable(ImageEntry image, KernelEntry kernel) {
+            if (kernel == null || !image.manifests().contains(origin)) {
+                return sizes.mountable(image, kernel);
+            }
+            return image.manifest().equals(origin) ? image : image.asFlat();
+        }
+    }
+
     private static ResolvedSpec fromBase(VmSpec spec, BaseEntry base) {
         if (!spec.disks().isEmpty()) {
             throw new ClusterException(
