@@ -101,7 +101,7 @@ class PortableSleepTest {
         pair.shell(VM, "echo 1 | tee /a /data/a /run/persistent/a");
         cli("sleep sleeper").ok();
         restartNode("sleeping");
-        cli("image gc").ok();
+        cli("prune").ok();
         assertEquals("in memory\n", page());
         restartNode("running");
         assertEquals("in memory\n", page());
@@ -137,8 +137,11 @@ class PortableSleepTest {
         cli("sleep sleeper").ok();
         Files.writeString(image().resolve("saved/state"), "damaged");
         assertThrows(IOException.class, this::page);
-        cli("exec sleeper true").refused(125, "stardust restart sleeper");
-        cli("restart sleeper").ok();
+        cli("exec sleeper true").refused(125, "stardust kill sleeper");
+        cli("stop sleeper").refused(4, "stardust kill sleeper");
+        assertState("sleeping");
+        cli("kill sleeper").ok();
+        cli("start sleeper").ok();
         pair.shell(VM, "test ! -e /dev/shm/page");
     }
 

@@ -61,7 +61,8 @@ final class DownCommand implements Callable<Integer> {
         return CompletableFuture.supplyAsync(() -> {
                     String host = client.ask(Nodes.SELF, null).id();
                     return Stream.of(client.ask(Vms.LIST, null))
-                            .filter(vm -> host.equals(vm.hostId()) && vm.state().equals("running"))
+                            .filter(vm -> host.equals(vm.hostId())
+                                    && List.of("running", "paused").contains(vm.state()))
                             .map(Vms.Vm::name)
                             .toList();
                 })

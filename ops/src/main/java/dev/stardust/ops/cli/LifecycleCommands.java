@@ -95,21 +95,29 @@ final class LifecycleCommands {
 
         final void stop(ApiClient client, String vm, JsonNode there) {
             // The host resumes a paused or sleeping guest in order to shut it down.
-            if (there.path("ready").asBoolean()
-                    || Set.of("paused", "sleeping").contains(there.path("state").asText())) {
-                shutDown(client, vm, timeS == null ? there.path("stopTimeoutS").asInt(SHUTDOWN_GRACE_S) : timeS);
+            boolean suspended =
+                    Set.of("paused", "sleeping").contains(there.path("state").asText());
+            if (there.path("ready").asBoolean() || suspended) {
+                shutDown(
+                        client,
+                        vm,
+                        suspended,
+                        timeS == null ? there.path("stopTimeoutS").asInt(SHUTDOWN_GRACE_S) : timeS);
             } else if (timeS == null || timeS <= 0 || !pressed(client, vm)) {
                 client.ask(Vms.STOP, null, vm);
             }
         }
 
         /** Shuts the guest down through its agent, then stops the VM whether or not that worked. */
-        private static void shutDown(ApiClient client, String vm, int limitS) {
+        private static void shutDown(ApiClient client, String vm, boolean suspended, int limitS) {
             if (limitS > 0) {
                 try {
                     client.tree(Vms.SHUT_DOWN, null, Vms.TIME + "=" + limitS, vm);
                     endsWithin(client, vm, limitS + SHUTDOWN_GRACE_S);
                 } catch (CliException e) {
+                    if (suspended && e.exitCode() != CliException.REFUSED) {
+                        throw e; // The guest could not resume, and its memory may hold unwritten data.
+                    }
                     // The agent has just gone away. Stop the VM like one without an agent.
                 }
             }

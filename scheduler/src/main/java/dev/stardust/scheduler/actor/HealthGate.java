@@ -61,11 +61,10 @@ final class HealthGate {
 
     private boolean isHealthy(VmView view) {
         boolean checked = spec.workload() != null && spec.workload().health() != null;
-        // A VM falls asleep by itself only after its first health check.
-        return view.in(VmState.SLEEPING)
-                || (view.in(VmState.RUNNING, VmState.OUTGOING)
-                        && (spec.linux() == null || view.guest().ready())
-                        && (!checked || view.guest().health().equals("healthy")));
+        boolean up = view.in(VmState.RUNNING, VmState.OUTGOING)
+                && (spec.linux() == null || view.guest().ready());
+        return (up || view.in(VmState.SLEEPING))
+                && (!checked || view.guest().health().equals("healthy"));
     }
 
     private Optional<VmReply> failed(String why) {

@@ -104,7 +104,7 @@ public final class DrainPlan {
         if (late) {
             return Optional.of(new Step(vm, Fate.STOPS, "", "the drain's deadline has passed"));
         }
-        if (view.in(VmState.PAUSED)) {
+        if (view.pausedByUser()) {
             return Optional.of(new Step(vm, Fate.STAYS, "", "it is paused. Run 'stardust unpause " + vm + "'"));
         }
         if (movesByRestart(picture.vms().get(vm))) {

@@ -23,7 +23,7 @@ import java.util.function.Function;
 /** Performs the steps of {@link PressureCore}, and reports them as events. No method blocks. */
 record Remedies(PressureHost host) {
     /** These reasons are stored with a VM's state. A restarted node finds the VMs to resume by them. */
-    static final String WAITING = "waiting for host memory";
+    static final String WAITING = SleepRequest.WAITING;
 
     static final String IDLE = "idle while its host is short of memory";
 

@@ -10,7 +10,7 @@ import java.util.function.Consumer;
 /**
  * What a request to the host actor needs from a guest that may be paused or asleep.
  *
- * @param refuse fails the request with a message; null unless the need is {@link Need#RUNNING}
+ * @param refuse fails the request with a message; null unless the need is {@link Need#RUNNING} or {@link Need#SHUTDOWN}
  */
 record GuestDemand(String vm, Need need, Consumer<String> refuse) {
     enum Need {
@@ -18,7 +18,7 @@ record GuestDemand(String vm, Need need, Consumer<String> refuse) {
         SETTLED,
         /** A sleeping VM wakes first. A paused VM refuses the request. */
         RUNNING,
-        /** The guest resumes in order to shut down. The request also proceeds if that fails. */
+        /** The guest resumes in order to shut down. If it cannot, the request fails, because its memory may hold unwritten data. */
         SHUTDOWN,
         /** The request proceeds and waits for the guest agent, while a sleeping VM wakes. */
         AGENT
@@ -28,11 +28,15 @@ record GuestDemand(String vm, Need need, Consumer<String> refuse) {
     static GuestDemand of(HostActor.Command request, Map<String, HostActor.HostedVm> vms) {
         if (request instanceof HostActor.Act m) {
             boolean graceful = m.verb() == HostActor.Verb.END || m.verb() == HostActor.Verb.SHUT_DOWN;
-            return stop(m.vm(), m.verb() == HostActor.Verb.POWER_BUTTON || (graceful && hasAgent(vms.get(m.vm()))));
+            return stop(
+                    m.vm(),
+                    m.replyTo()::tell,
+                    m.verb() == HostActor.Verb.POWER_BUTTON || (graceful && hasAgent(vms.get(m.vm()))));
         }
         if (request instanceof HostActor.RunAs m) {
             return stop(
                     m.vm(),
+                    m.replyTo()::tell,
                     hasAgent(vms.get(m.vm()))
                             && shutsDown(m, vms.get(m.vm()).record().spec()));
         }
@@ -89,8 +93,8 @@ record GuestDemand(String vm, Need need, Consumer<String> refuse) {
         return new GuestDemand(vm, Need.SETTLED, null);
     }
 
-    private static GuestDemand stop(String vm, boolean graceful) {
-        return graceful ? new GuestDemand(vm, Need.SHUTDOWN, null) : settled(vm);
+    private static GuestDemand stop(String vm, Consumer<VmReply> reply, boolean graceful) {
+        return graceful ? new GuestDemand(vm, Need.SHUTDOWN, running(vm, reply).refuse()) : settled(vm);
     }
 
     private static boolean hasAgent(HostActor.HostedVm vm) {

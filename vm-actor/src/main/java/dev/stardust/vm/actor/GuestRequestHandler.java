@@ -156,10 +156,10 @@ final class GuestRequestHandler {
             return "no VM " + vm + " on host " + hostId;
         }
         VmView view = kept.view();
-        if (view.in(VmState.PAUSED)) {
+        if (view.pausedByUser()) {
             return VmStatusMessages.paused(vm);
         }
-        return HostActor.isExecutingHere(view) || view.in(VmState.STARTING, VmState.SLEEPING)
+        return HostActor.isExecutingHere(view) || view.in(VmState.STARTING, VmState.SLEEPING, VmState.PAUSED)
                 ? ""
                 : "VM " + vm + " is not running: its state is " + view.state()
                         + (view.reason().isEmpty() ? "" : " (" + view.reason() + ")");

@@ -17,6 +17,7 @@ import java.util.stream.Stream;
 /** Measures for how long the running VMs of a host have been idle. Confined to the thread of {@link HostActor}. */
 final class IdleWatch {
     private static final long SAMPLE_INTERVAL_MS = 5_000;
+    private static final int AFTER_SNAPSHOT_S = 5;
     private static final int SAMPLES_PER_TIMEOUT = 5;
     private static final Duration SAMPLE_TIMEOUT = Duration.ofSeconds(30);
 
@@ -30,6 +31,7 @@ final class IdleWatch {
         private final VmActivity activity = new VmActivity();
         private CompletableFuture<?> sampling;
         private long sampledMs;
+        private int maxTimeoutS = Integer.MAX_VALUE;
     }
 
     IdleWatch(LocalVmHost host, GuestWork guests, GuestTracker tracker, Map<String, HostActor.HostedVm> vms) {
@@ -37,6 +39,11 @@ final class IdleWatch {
         this.guests = guests;
         this.tracker = tracker;
         this.vms = vms;
+    }
+
+    /** Shortens the VM's timeout until a client uses it, so that scheduled snapshots do not keep it awake. */
+    void wokeForSnapshot(String vm) {
+        watched.computeIfAbsent(vm, first -> new Watched()).maxTimeoutS = AFTER_SNAPSHOT_S;
     }
 
     /** Restarts the VM's idle time. */
@@ -52,6 +59,7 @@ final class IdleWatch {
         vms.forEach((name, vm) -> {
             Integer timeoutS = host.care().rules(vm.record()).idleTimeoutS();
             if (timeoutS != null && canSleep(vm)) {
+                timeoutS = Math.min(timeoutS, watched.computeIfAbsent(name, first -> new Watched()).maxTimeoutS);
                 long timeoutMs = TimeUnit.SECONDS.toMillis(timeoutS);
                 if (idleMs(vm, Math.min(SAMPLE_INTERVAL_MS, timeoutMs / SAMPLES_PER_TIMEOUT)) >= timeoutMs
                         && !isStarting(vm)) {

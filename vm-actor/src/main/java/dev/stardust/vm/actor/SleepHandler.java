@@ -10,10 +10,8 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
@@ -54,9 +52,6 @@ final class SleepHandler {
     private final Map<String, HostActor.HostedVm> vms;
     private final IdleWatch idle;
     private final Map<String, Operation> operations = new HashMap<>();
-
-    /** The shutdowns for which the guest could not be resumed. */
-    private final Set<HostActor.Command> forced = new HashSet<>();
 
     SleepHandler(
             ActorContext<HostActor.Command> context,
@@ -109,7 +104,7 @@ final class SleepHandler {
             }
         }
         if (demand.need() == GuestDemand.Need.AGENT) {
-            if (operation != null || isIn(vm, VmState.SLEEPING)) {
+            if (operation != null || wakesOnDemand(vm)) {
                 self.tell(new HostActor.Act(
                         vm, HostActor.Verb.WAKE, context.getSystem().ignoreRef()));
             }
@@ -121,7 +116,7 @@ final class SleepHandler {
         if (demand.need() == GuestDemand.Need.SETTLED) {
             return performs(request);
         }
-        if (forced.remove(request) || !isIn(vm, VmState.PAUSED, VmState.SLEEPING)) {
+        if (!isIn(vm, VmState.PAUSED, VmState.SLEEPING)) {
             return false;
         }
         resumeFor(request, demand);
@@ -131,18 +126,18 @@ final class SleepHandler {
     private void resumeFor(HostActor.Command request, GuestDemand demand) {
         Consumer<VmReply> then = result -> {
             if (result.ok()) {
-                self.tell(request);
-            } else if (demand.need() == GuestDemand.Need.SHUTDOWN) {
-                forced.add(request);
+                if (request instanceof HostActor.SaveBase) {
+                    idle.wokeForSnapshot(demand.vm());
+                }
                 self.tell(request);
             } else {
                 demand.refuse().accept(result.message());
             }
         };
-        if (isIn(demand.vm(), VmState.SLEEPING)) {
-            wake(demand.vm(), then);
-        } else if (demand.need() == GuestDemand.Need.SHUTDOWN) {
+        if (demand.need() == GuestDemand.Need.SHUTDOWN && isIn(demand.vm(), VmState.PAUSED)) {
             unpause(demand.vm(), then);
+        } else if (wakesOnDemand(demand.vm())) {
+            wake(demand.vm(), then);
         } else {
             demand.refuse().accept(VmStatusMessages.paused(demand.vm()));
         }
@@ -168,7 +163,16 @@ final class SleepHandler {
         boolean wakes = m.verb() == HostActor.Verb.START && isIn(m.vm(), VmState.PAUSED, VmState.SLEEPING);
         switch (wakes ? HostActor.Verb.WAKE : m.verb()) {
             case PAUSE -> performs(new SleepRequest.Pause(m.vm(), m.cause().text(), m.replyTo()::tell));
-            case SLEEP -> performs(new SleepRequest.Sleep(m.vm(), m.cause().text(), m.replyTo()::tell));
+            case SLEEP -> {
+                if (!changes.defers(m.vm(), m)) {
+                    run(
+                            m.vm(),
+                            "put VM %s to sleep",
+                            false,
+                            vm -> vm.sleep(m.cause().text(), true),
+                            m.replyTo()::tell);
+                }
+            }
             case UNPAUSE -> unpause(m.vm(), m.replyTo()::tell);
             case WAKE -> wake(m.vm(), m.replyTo()::tell);
             default -> {
@@ -205,7 +209,7 @@ final class SleepHandler {
                         vm,
                         "put VM %s to sleep",
                         false,
-                        steps -> steps.sleep("idle for " + timeoutS + " s", true),
+                        steps -> steps.sleep("idle for " + timeoutS + " s", false),
                         SleepHandler::logFailure);
             }
         });
@@ -215,6 +219,10 @@ final class SleepHandler {
         if (!result.ok()) {
             LOG.warn("{}", result.message());
         }
+    }
+
+    private boolean wakesOnDemand(String vm) {
+        return isIn(vm, VmState.PAUSED, VmState.SLEEPING) && !vms.get(vm).view().pausedByUser();
     }
 
     private boolean isIn(String vm, VmState... states) {

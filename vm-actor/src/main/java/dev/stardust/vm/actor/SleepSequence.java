@@ -45,10 +45,10 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
     void pause(String why) throws IOException {
         VmRecord vm = suspendable();
         if (!host.made(vm.spec()).hypervisor().has(Capability.PAUSE)) {
-            throw new IOException("a container cannot be paused. Run 'stardust stop " + name + "'");
+            throw new IOException("its runtime does not support that. Run 'stardust stop " + name + "'");
         }
         if (vm.state() == VmState.PAUSED) {
-            apply(new VmEvent.Paused(why));
+            apply(new VmEvent.Paused(why.equals(SleepRequest.WAITING) ? vm.reason() : why));
             return;
         }
         try {
@@ -72,12 +72,19 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
         }
     }
 
-    /** @param onlyIfIdle whether an open connection cancels the sleep, instead of being cut */
-    void sleep(String why, boolean onlyIfIdle) throws IOException {
+    /** The host never overrides a user's request, and cuts connections only when it is short of memory. */
+    void sleep(String why, boolean byUser) throws IOException {
         if (record().state() == VmState.SLEEPING) {
+            if (byUser) {
+                apply(new VmEvent.FellAsleep(why));
+            }
             return;
         }
         VmRecord vm = suspendable();
+        if (!byUser && vm.state() == VmState.PAUSED && !waitsForMemory(vm)) {
+            throw conflict("a user has paused it");
+        }
+        boolean onlyIfIdle = !byUser && !why.equals(SleepRequest.WAITING);
         Optional<String> obstacle = obstacle(host, vm.spec());
         if (obstacle.isPresent()) {
             throw new IOException(obstacle.get());
@@ -149,7 +156,15 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
         return true;
     }
 
+    private static boolean waitsForMemory(VmRecord vm) {
+        return vm.state() == VmState.PAUSED && vm.reason().equals(SleepRequest.WAITING);
+    }
+
     void wake() throws IOException {
+        if (waitsForMemory(record())) {
+            host.starter().admitWake(record().spec()).toCompletableFuture().join();
+            unpause();
+        }
         VmRecord vm = require(VmState.SLEEPING, VmState.RUNNING, VmState.OUTGOING);
         if (vm.state() != VmState.SLEEPING) {
             return;
@@ -172,7 +187,7 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
     }
 
     private IOException notWoken(VmRecord vm, Exception cause) {
-        String why = Causes.text(cause) + ". To boot it from its disks instead, run 'stardust restart " + name + "'";
+        String why = Causes.text(cause) + ". Try again, or discard its memory with 'stardust kill " + name + "'";
         host.persistentMemories().ifPresent(memories -> memories.suspend(name));
         host.hibernation().ports().gate(name).reject();
         guests.agents().vmStopped(name, "cannot wake VM " + name + ": " + why);

@@ -168,8 +168,9 @@ final class VmActor extends AbstractBehavior<VmCommand> {
     private void ended(String reason) {
         CompletionStage<Optional<String>> problem = host.panic(vm.record().name())
                 .exceptionally(failure -> Optional.empty())
-                .thenCombine(vm.saveMemory(), (panic, unsaved) -> panic.map(text -> "kernel panic in the guest: " + text
-                                + unsaved.map("; "::concat).orElse(""))
+                .thenCombine(host.saveMemory(vm.record().name()), (panic, unsaved) -> panic.map(
+                                text -> "kernel panic in the guest: " + text
+                                        + unsaved.map("; "::concat).orElse(""))
                         .or(() -> unsaved));
         vm.applyLater(problem, new VmEvent.GuestEnded(reason));
     }
@@ -180,8 +181,9 @@ final class VmActor extends AbstractBehavior<VmCommand> {
             vm.apply(event, reply -> {});
         } else {
             vm.applyLater(
-                    vm.saveMemory().thenApply(unsaved -> unsaved.filter(text -> reason.equals(MachineStatus.PANIC))
-                            .map(text -> reason + "; " + text)),
+                    host.saveMemory(vm.record().name())
+                            .thenApply(unsaved -> unsaved.filter(text -> reason.equals(MachineStatus.PANIC))
+                                    .map(text -> reason + "; " + text)),
                     event);
         }
     }

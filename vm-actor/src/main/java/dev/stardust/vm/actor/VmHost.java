@@ -114,4 +114,11 @@ public interface VmHost {
     default CompletionStage<Void> discardSleep(String vm) {
         return CompletableFuture.completedStage(null);
     }
+
+    /** Makes the last save of the VM's persistent memory, if it has any. Returns the error if that fails. */
+    default CompletionStage<Optional<String>> saveMemory(String vm) {
+        return persistentMemories()
+                .map(service -> service.finish(vm))
+                .orElseGet(() -> CompletableFuture.completedStage(Optional.empty()));
+    }
 }

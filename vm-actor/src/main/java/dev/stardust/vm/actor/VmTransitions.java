@@ -18,7 +18,6 @@ import dev.stardust.vm.persistence.worker.MemoryOps;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -253,13 +252,6 @@ final class VmTransitions {
         writer.save(record, () -> m.reply().accept(VmReply.done(record.name())));
     }
 
-    /** Makes the last save of the VM's persistent memory, if it has any. Returns the error if that fails. */
-    CompletionStage<Optional<String>> saveMemory() {
-        return host.persistentMemories()
-                .map(service -> service.finish(record.name()))
-                .orElseGet(() -> CompletableFuture.completedStage(Optional.empty()));
-    }
-
     /** Applies the event when the stage completes. If it fails or returns a problem, the VM fails instead. */
     void applyLater(CompletionStage<Optional<String>> stage, VmEvent event) {
         int ofLife = life;
@@ -291,8 +283,7 @@ final class VmTransitions {
     }
 
     private void destroyMachine() {
-
-        CompletionStage<Optional<String>> saved = saveMemory();
+        CompletionStage<Optional<String>> saved = host.saveMemory(record.name());
         applyLater(machine.destroy(saved).thenCompose(destroyed -> saved), new VmEvent.Stopped());
     }
 

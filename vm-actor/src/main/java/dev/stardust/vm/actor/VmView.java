@@ -86,6 +86,11 @@ public record VmView(
         return Arrays.stream(states).anyMatch(one -> one.label().equals(state));
     }
 
+    /** Returns whether the VM stays paused until a user resumes it. Internal: not part of the supported API. */
+    public boolean pausedByUser() {
+        return in(VmState.PAUSED) && !SleepRequest.WAITING.equals(reason);
+    }
+
     VmView with(GuestView known) {
         return new VmView(
                 name,

@@ -21,6 +21,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.slf4j.Logger;
@@ -64,11 +65,15 @@ public record Hibernation(
         long missing = FreeSpaceReserve.missing(data, (long) vm.memoryMib() << 20);
         if (missing > 0) {
             throw new IOException(
-                    "its host needs " + ((missing >> 20) + 1) + " MiB more free disk space. Run 'stardust image gc'");
+                    "its host needs " + ((missing >> 20) + 1) + " MiB more free disk space. Run 'stardust prune'");
         }
-        memories.awaitComplete(vm, DataLayout.vms(data).resolve(vm.name()))
-                .toCompletableFuture()
-                .join();
+        CompletableFuture<Void> loaded = memories.awaitComplete(
+                        vm, DataLayout.vms(data).resolve(vm.name()))
+                .toCompletableFuture();
+        if (!loaded.isDone()) {
+            throw new IOException("its memory is still being loaded. Try again shortly");
+        }
+        loaded.join();
         image(vm.name()).begin();
         ports.hold(vm, machine);
     }

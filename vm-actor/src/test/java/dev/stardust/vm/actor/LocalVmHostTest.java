@@ -10,6 +10,8 @@ import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.ResolvedSpec.Disk;
+import dev.stardust.vm.network.HostNetwork;
+import dev.stardust.vm.network.NetworkSettings;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
@@ -33,7 +35,8 @@ class LocalVmHostTest {
                 null,
                 new VmDisks(data, null, null, null, null, new FirstReads(null, null, null, 0, null)),
                 null,
-                null,
+                new HostNetwork(
+                        new NetworkSettings("a", data.resolve("network.json"), data, null, "sdbr0", null, false), null),
                 new Hypervisors(null, null),
                 new SavedBoots(null, false),
                 Runnable::run);
