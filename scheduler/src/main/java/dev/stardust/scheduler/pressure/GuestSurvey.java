@@ -19,11 +19,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /** Describes a host's VMs for {@link PressureCore}. Confined to the thread of {@link PressureMonitor}. */
 final class GuestSurvey {
-    private static final long TIMEOUT_S = 2;
+    private static final long TIMEOUT_MS = 100;
     private static final long IDLE_AFTER_MS = 10_000;
 
     /** Sampling costs a request to each guest, so it is rare until the host is short. */
@@ -32,6 +33,7 @@ final class GuestSurvey {
     private static final long SHORT_SAMPLE_MS = 500;
 
     private final PressureHost host;
+    private volatile List<PressureRequest.Vm> vms = List.of();
     private long sampledMs = -CALM_SAMPLE_MS;
     private volatile Map<String, Long> idleMs = Map.of();
 
@@ -52,9 +54,12 @@ final class GuestSurvey {
     List<Guest> guests(Picture picture, MemoryMeter.Sample sample) {
         boolean moves = picture.living().size() > 1 && ClusterSetting.REBALANCE.isOn(picture);
         List<Guest> guests = new ArrayList<>();
-        for (PressureRequest.Vm vm : host.ask(PressureRequest.Survey::new)
-                .orTimeout(TIMEOUT_S, TimeUnit.SECONDS)
-                .join()) {
+        // A busy host actor must not delay the throttle, so its previous response may have to do.
+        CompletableFuture<Void> surveyed = host.ask(PressureRequest.Survey::new).thenAccept(now -> vms = now);
+        surveyed.copy()
+                .completeOnTimeout(null, TIMEOUT_MS, TimeUnit.MILLISECONDS)
+                .join();
+        for (PressureRequest.Vm vm : vms) {
             String name = vm.view().name();
             VmMemory memory = sample.vms().get(name);
             state(vm.view(), picture)

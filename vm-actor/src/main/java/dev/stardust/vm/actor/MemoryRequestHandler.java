@@ -10,6 +10,7 @@ import dev.stardust.vm.guest.MemoryCommand;
 import dev.stardust.vm.persistence.PersistentMemories;
 import dev.stardust.vm.spec.Hardware;
 import dev.stardust.vm.spec.StoredSave;
+import dev.stardust.vm.worker.HotplugOps;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.time.Duration;
 import java.util.List;
@@ -72,11 +73,14 @@ record MemoryRequestHandler(VmHost host, GuestAgents agents) {
         return agents.metrics(spec.name())
                 .toCompletableFuture()
                 .orTimeout(SYNC_TIMEOUT.toSeconds(), TimeUnit.SECONDS)
-                .thenCompose(guest -> {
+                .thenCombine(
+                        machine.request(HotplugOps.STATUS, Map.of(), SYNC_TIMEOUT),
+                        (guest, status) -> guest.getOrDefault("memory_available_bytes", 0L)
+                                + Math.max(0, (status.path("balloonMib").asLong() << 20) - withheld))
+                .thenCompose(spare -> {
                     // The balloon holds only boot RAM, and the guest may report any number.
                     long most = ((long) spec.extras().hardware().bootMemoryMib() << 20) - withheld;
-                    long available =
-                            Math.max(KEPT_BYTES, Math.min(most, guest.getOrDefault("memory_available_bytes", 0L)));
+                    long available = Math.max(KEPT_BYTES, Math.min(most, spare));
                     return machine.tell(DeviceKinds.BALLOON, withheld + ((available - KEPT_BYTES) >> 20 << 20));
                 });
     }

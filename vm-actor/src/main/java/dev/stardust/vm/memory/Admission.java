@@ -7,12 +7,17 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** Delays starts and wake-ups while their host is critically short of memory. Thread-safe. */
 public final class Admission {
     private static final long POLL_MS = 50;
     private static final long TIMEOUT_S = 60;
 
+    /** Admitted memory stays set aside for as long as a slow disk needs to load it. */
+    private static final long LOADED_BYTES_PER_MS = 50 << 10;
+
+    private final AtomicLong promisedBytes = new AtomicLong();
     private volatile long availableBytes = Long.MAX_VALUE;
 
     /** Sets how much memory a VM may take at once; negative if no VM may start. */
@@ -25,8 +30,11 @@ public final class Admission {
         return await(bytes, System.nanoTime());
     }
 
-    private CompletionStage<Void> await(long bytes, long startNs) {
-        if (bytes <= availableBytes) {
+    private synchronized CompletionStage<Void> await(long bytes, long startNs) {
+        if (bytes + promisedBytes.get() <= availableBytes) {
+            promisedBytes.addAndGet(bytes);
+            CompletableFuture.delayedExecutor(bytes / LOADED_BYTES_PER_MS, TimeUnit.MILLISECONDS)
+                    .execute(() -> promisedBytes.addAndGet(-bytes));
             return CompletableFuture.completedStage(null);
         }
         if (System.nanoTime() - startNs > TimeUnit.SECONDS.toNanos(TIMEOUT_S)) {
