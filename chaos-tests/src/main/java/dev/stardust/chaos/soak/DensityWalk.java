@@ -23,6 +23,7 @@ public final class DensityWalk {
             """
             set -e; window=/dev/$(ls /sys/bus/virtio/drivers/virtio_pmem/*/ndbus*/region*/namespace*/block)
             if dd if=/dev/zero of=$window count=1; then exit 1; fi
+            if dd if=/dev/zero of=/dev/vda bs=4096 count=1 conv=fsync; then exit 1; fi
             blockdev --setrw $window
             dd if=/dev/zero of=$window bs=4096 count=1 conv=fsync
             blockdev --setro $window

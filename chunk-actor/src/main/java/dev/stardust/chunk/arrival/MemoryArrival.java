@@ -34,6 +34,7 @@ public final class MemoryArrival implements AutoCloseable {
     private static final long BATCH_BYTES = 2 << 20;
     private static final long POLL_INTERVAL_NS = TimeUnit.MICROSECONDS.toNanos(300);
     private static final long QUIET_POLL_NS = TimeUnit.MILLISECONDS.toNanos(50);
+    private static final long MAX_POSTPONED_NS = TimeUnit.MINUTES.toNanos(1);
     private static final int MAX_AWAITED = 64;
     private static final long RETRY_NS = TimeUnit.SECONDS.toNanos(1);
 
@@ -55,6 +56,7 @@ public final class MemoryArrival implements AutoCloseable {
     private final ChunkTier source;
     private final Listener listener;
     private final int batch;
+    private final long createdNs = System.nanoTime();
 
     /** Keyed by the reader's directory. */
     private final Map<Path, WantedPieces> readers = new ConcurrentHashMap<>();
@@ -169,7 +171,7 @@ public final class MemoryArrival implements AutoCloseable {
         for (WantedPieces reader : readers.values()) {
             int[] pieces = reader.readNew();
             awaited.await(pieces, System.nanoTime());
-            if (pieces.length > 0) {
+            if (pieces.length > 0 && System.nanoTime() - createdNs < MAX_POSTPONED_NS) {
                 ahead.postponeRest(System.nanoTime());
             }
             listener.touched(pieces);
@@ -235,7 +237,8 @@ public final class MemoryArrival implements AutoCloseable {
             }
             return true;
         } catch (IOException | RuntimeException e) {
-            String why = "cannot fetch part of the saved memory: " + Causes.text(e);
+            String why = "cannot fetch part of the " + (ArrivingFile.is(name) ? "saved memory: " : "image layers: ")
+                    + Causes.text(e);
             if (!warned.getAndSet(true)) {
                 LOG.warn("{}: {}", name, why);
             }
@@ -251,7 +254,7 @@ public final class MemoryArrival implements AutoCloseable {
             linkFinalName();
             outcome.get().complete(null);
         } catch (IOException e) {
-            LOG.info("the saved memory file {} was not completed: {}", name, e.getMessage());
+            LOG.info("the lazily loaded file {} was not completed: {}", name, e.getMessage());
             outcome.get().completeExceptionally(e);
         }
         stopped = true;

@@ -211,6 +211,11 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                 hibernation.discard(record.name());
             }
             records.save(record);
+            boolean sleeps =
+                    record.state() == VmState.SLEEPING && disks.layerFiles().areInMemory();
+            if (record.state().rests() || sleeps) {
+                disks.layerFiles().release(folder(record.name()));
+            }
             if (SavedMemories.isLazy(folder(record.name()))
                     && record.state() != VmState.STARTING
                     && workers.machine(record.name()).isEmpty()) {

@@ -30,6 +30,7 @@ public final class VolumeBlockBackend implements BlockBackend {
     private final VolumeContent content;
 
     private volatile boolean holdsFlushes;
+    private volatile long mappedBytes;
 
     /** Takes ownership of the volume and closes it with the backend. */
     public VolumeBlockBackend(Volume volume) {
@@ -61,6 +62,17 @@ public final class VolumeBlockBackend implements BlockBackend {
     /** Whether a flush waits for other hosts. */
     public boolean isReplicated() {
         return outbox != null;
+    }
+
+    /** Rejects writes to the part of the disk that a DAX window shows, because a restore rebuilds the window from it. */
+    public void protectStart(long bytes) {
+        mappedBytes = bytes;
+    }
+
+    private void requireWritable(long offset) throws IOException {
+        if (offset < mappedBytes) {
+            throw new IOException("the guest tried to overwrite its read-only image layers at byte " + offset);
+        }
     }
 
     /** Blocks or unblocks flushes. They are blocked while an incoming migration is not yet committed. */
@@ -101,6 +113,7 @@ public final class VolumeBlockBackend implements BlockBackend {
 
     @Override
     public void write(long offset, long address, int length) throws IOException {
+        requireWritable(offset);
         try {
             if (outbox == null) {
                 volume.write(offset, address, length);
@@ -114,6 +127,7 @@ public final class VolumeBlockBackend implements BlockBackend {
 
     @Override
     public void writeZeroes(long offset, long length) throws IOException {
+        requireWritable(offset);
         try {
             if (outbox == null) {
                 volume.zero(offset, length);

@@ -69,7 +69,7 @@ record Virtiofsd(Path path, String help) {
      *
      * @param root whether it runs as the host's root, which may raise its open file limit
      * @param mapsLayers whether the guest has a DAX window. Without data caching, it would send buffers in the window,
-     *     which virtiofsd cannot read
+     *     which virtiofsd cannot read. The newer virtiofsd then also caches attributes for a second
      */
     List<String> command(Path folder, Path socket, boolean root, boolean mapsLayers) {
         List<String> all = new ArrayList<>(List.of(path.toString(), "--socket-path=" + socket));

@@ -14,8 +14,10 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
@@ -24,6 +26,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -49,6 +53,9 @@ public final class LayerFiles {
     /** Orders reservations and removals. Garbage collection removes files without an instance. */
     private static final Object RESERVATIONS = new Object();
 
+    /** The ids of files that are being written, each with the condition that ends the writing. */
+    private static final Map<BooleanSupplier, List<String>> PINS = new ConcurrentHashMap<>();
+
     private final Path data;
     private final ChunkTier chunks;
     private final Map<ChunkId, LayerParts> known = new ConcurrentHashMap<>();
@@ -59,7 +66,7 @@ public final class LayerFiles {
         this.chunks = chunks;
     }
 
-    /** Returns the complete files of a disk's layers, lowest first. They stay until the VM's directory is deleted. */
+    /** Returns the complete files of a disk's layers, lowest first. They stay until the VM releases them. */
     public List<Path> prepare(ChunkId disk, Path vmDirectory) throws IOException {
         LayerParts layers = parts(disk);
         reserve(layers, vmDirectory);
@@ -98,11 +105,13 @@ public final class LayerFiles {
 
     /** Returns whether the missing files fit. It removes old unused files, and all unused ones if space is short. */
     public boolean ensureSpace(LayerParts layers) throws IOException {
-        long bytes = incomplete(layers).stream()
-                .mapToLong(part -> part.extents().dataBytes())
-                .sum();
-        if (bytes == 0) {
+        List<LayerParts.Part> missing = incomplete(layers);
+        if (missing.isEmpty()) {
             return true;
+        }
+        long bytes = 0;
+        for (LayerParts.Part part : missing) {
+            bytes += Math.max(0, part.extents().dataBytes() - dataBytes(file(part)));
         }
         Path directory = Files.createDirectories(DataLayout.layerFiles(data));
         boolean scarce = DataLayout.isEncrypted(data) || FreeSpaceReserve.missing(directory, bytes) > 0;
@@ -113,7 +122,12 @@ public final class LayerFiles {
     /** Protects the files from removal, and creates the missing ones without content. */
     public void reserve(LayerParts layers, Path vmDirectory) throws IOException {
         synchronized (RESERVATIONS) {
-            Files.write(Files.createDirectories(vmDirectory).resolve(USED), ids(layers));
+            Files.write(
+                    Files.createDirectories(vmDirectory).resolve(USED),
+                    ids(layers),
+                    StandardOpenOption.CREATE,
+                    StandardOpenOption.TRUNCATE_EXISTING,
+                    LinkOption.NOFOLLOW_LINKS);
             if (!ensureSpace(layers)) {
                 throw new DiskFullException(DataLayout.layerFiles(data));
             }
@@ -132,6 +146,21 @@ public final class LayerFiles {
         }
     }
 
+    /** Ends the reservation of a VM that has no machine. */
+    public void release(Path vmDirectory) throws IOException {
+        Files.deleteIfExists(vmDirectory.resolve(USED));
+    }
+
+    /** Returns whether the files take RAM even while nothing maps them. */
+    public boolean areInMemory() {
+        return DataLayout.isEncrypted(data);
+    }
+
+    /** Keeps files while they are written, whatever VMs list. Otherwise a new, empty file could be marked complete. */
+    public void pinUntil(LayerParts layers, BooleanSupplier finished) {
+        PINS.put(finished, ids(layers));
+    }
+
     private static List<String> ids(LayerParts layers) {
         return Stream.concat(Stream.of(layers.id()), layers.parts().stream().map(LayerParts.Part::id))
                 .toList();
@@ -140,12 +169,18 @@ public final class LayerFiles {
     /** Completes reserved files. */
     public void fill(LayerParts layers) throws IOException {
         for (LayerParts.Part part : incomplete(layers)) {
-            synchronized (filling.computeIfAbsent(part.id(), id -> new Object())) {
-                if (!isComplete(part)) {
-                    write(part);
+            AtomicBoolean finished = new AtomicBoolean();
+            pinUntil(layers, finished::get);
+            try {
+                synchronized (filling.computeIfAbsent(part.id(), id -> new Object())) {
+                    if (!isComplete(part)) {
+                        write(part);
+                    }
                 }
+            } finally {
+                finished.set(true);
+                filling.remove(part.id());
             }
-            filling.remove(part.id());
         }
     }
 
@@ -170,6 +205,8 @@ public final class LayerFiles {
         synchronized (RESERVATIONS) {
             Set<String> used = usedIds(data);
             used.addAll(needed);
+            PINS.keySet().removeIf(BooleanSupplier::getAsBoolean);
+            PINS.values().forEach(used::addAll);
             long bytes = 0;
             for (Path file : list(DataLayout.layerFiles(data))) {
                 String id = file.getFileName().toString().split("\\.", 2)[0];
@@ -214,6 +251,8 @@ public final class LayerFiles {
         }
         try (NativeFile open = NativeFile.openRead(file)) {
             return open.dataBytes();
+        } catch (NoSuchFileException e) {
+            return 0;
         }
     }
 

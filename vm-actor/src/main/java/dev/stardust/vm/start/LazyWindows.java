@@ -78,6 +78,7 @@ final class LazyWindows implements AutoCloseable {
                 ArrivingFile.create(name, parts, extents, chunks);
             }
             arrivals.put(name, new MemoryArrival(name, parts, extents, chunks, QUIET, new Progress()));
+            files.pinUntil(layers, arrivals.get(name)::isOver);
             arrivals.get(name).start();
         }
         return arrivals.get(name);

@@ -6,6 +6,7 @@ import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.vm.device.DeviceSetup;
 import dev.stardust.vm.disk.DiskOpener;
 import dev.stardust.vm.disk.VolumeBlockBackend;
+import dev.stardust.vm.spec.Shape;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -47,6 +48,9 @@ record MachineParts(CreateMachine spec, DiskOpener opener, EventSink events, Res
 
     BlockBackend disk(DiskFiles files) throws IOException {
         VolumeBlockBackend disk = opener.openLayers(files.layers(), files.readOnly(), events::emit);
+        if (spec.window() != null && files.serial().equals(Shape.disk(0))) {
+            disk.protectStart(spec.window().sizeBytes());
+        }
         return opened.add(
                 files.replicated() ? disk.withOutbox(Path.of(files.delta()).getParent(), events::emit) : disk);
     }

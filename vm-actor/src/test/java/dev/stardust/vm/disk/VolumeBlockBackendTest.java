@@ -52,4 +52,19 @@ class VolumeBlockBackendTest {
             assertEquals(512, disk.extent(0, 512), "nothing is known of it");
         }
     }
+
+    @Test
+    void mappedLayersCannotBeOverwritten() throws IOException {
+        try (VolumeBlockBackend disk = new VolumeBlockBackend(new Full())) {
+            disk.protectStart(1024);
+            assertEquals(
+                    IOException.class,
+                    assertThrows(IOException.class, () -> disk.write(512, 0, 1024))
+                            .getClass());
+            assertEquals(
+                    IOException.class,
+                    assertThrows(IOException.class, () -> disk.discard(0, 4096)).getClass());
+            assertThrows(BackendFullException.class, () -> disk.write(1024, 0, 512));
+        }
+    }
 }
