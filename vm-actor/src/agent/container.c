@@ -6,6 +6,7 @@
 #include "identity.h"
 #include "mounts.h"
 #include "resolver.h"
+#include "seccomp.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -42,6 +43,10 @@ bool container_begin(const char *options) {
     prepared = open("/mounts", O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (prepared < 0 || name == NULL || sethostname(name, strlen(name)) < 0 || !switch_root()) {
         dprintf(2, "cannot mount /dev, /proc and /sys in the image: %m\n");
+        return false;
+    }
+    if (!seccomp_install()) {
+        dprintf(2, "cannot install the system call filter: %m\n");
         return false;
     }
     if (write(CONTAINER_SETUP, &byte, 1) != 1 || read(CONTAINER_SETUP, &byte, 1) != 1) {

@@ -42,7 +42,9 @@ static void parse(void) {
             struct disk *disk = &container.disks[add(&container.disk_count)];
             disk->serial = next();
             disk->offset = strtoull(next(), NULL, 10);
-            disk->read_only = strcmp(next(), "ro") == 0;
+            const char *mode = next();
+            disk->read_only = strcmp(mode, "ro") == 0;
+            disk->is_volatile = strcmp(mode, "volatile") == 0;
         } else if (strcmp(kind, "directory") == 0) {
             struct directory *directory = &container.directories[add(&container.directory_count)];
             directory->tag = next();

@@ -81,8 +81,8 @@ static void mount_disk(const struct container *container, struct disk *disk, con
         /* A root disk that was never mounted has no data to lose, and its mount flushes it. */
         disk->traffic->skips_flushes = disk == container->disks && super[MOUNT_TIME] == 0;
         grow_unmounted(container->resize2fs, disk);
-        disk->traffic->skips_flushes = false;
     }
+    disk->traffic->skips_flushes = disk->is_volatile;
     attach(mount_device("ext4", disk->loop, disk->read_only, disk->serial), path, disk->read_only, disk->serial);
     close(disk->loop);
     disk->root = must(open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), "open %s", disk->serial);

@@ -107,7 +107,6 @@ pid_t network_connect(const struct interface *interface, int index, pid_t init) 
         _exit(1);
     }
     enter(host);
-    close(inner);
-    close(outer);
+    close(outer); /* The inner tap stays open: removing it is slow, and can wait until the exit has been reported. */
     return relay;
 }

@@ -29,6 +29,7 @@ struct disk {
     const char *serial;
     uint64_t offset; /* of the ext4 file system */
     bool read_only;
+    bool is_volatile; /* it is deleted after this run, so flushes are skipped */
     pid_t server;
     struct traffic *traffic; /* shared with the server */
     int loop;

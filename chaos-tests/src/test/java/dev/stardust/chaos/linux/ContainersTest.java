@@ -81,6 +81,7 @@ class ContainersTest {
         uname -r; echo saved >/data/file
         read inside outside count </proc/self/uid_map; test $outside -gt 65535 && echo shifted
         ls /sys/class/net
+                        grep -q "Seccomp:.2" /proc/self/status && ! busybox adjtimex >/dev/null || echo unfiltered
         busybox dd if=/dev/zero of=/dev/null bs=100M count=1; echo $?
         """));
         assertRefused("is a container", user.type("snapshot create site --type memory"));

@@ -104,7 +104,6 @@ final class ImageRun {
             if (stopped >= 0) {
                 throw new StoppedException();
             }
-            requireJob();
             try {
                 session.begin(order);
                 signals.to(number -> {
@@ -115,14 +114,17 @@ final class ImageRun {
                 });
                 // The plan has the host's warnings about a container.
                 while (vm.containsKey("runtime") && !planned && stopped < 0) {
-                    sleep();
                     requireJob();
+                    if (!planned) {
+                        sleep();
+                    }
                 }
                 return;
             } catch (CliException e) {
                 if (e.exitCode() != CliException.NOT_FOUND) {
                     throw e;
                 }
+                requireJob();
                 sleep();
             }
         }
@@ -184,7 +186,8 @@ final class ImageRun {
     private void remove() {
         try {
             long limit = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(REMOVE_LIMIT_MS);
-            while (client.get("/jobs/" + ApiClient.escape(job))
+            while (!session.started()
+                    && client.get("/jobs/" + ApiClient.escape(job))
                             .path("state")
                             .asText()
                             .equals("running")

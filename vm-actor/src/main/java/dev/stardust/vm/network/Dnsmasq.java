@@ -1,5 +1,6 @@
 package dev.stardust.vm.network;
 
+import dev.stardust.hypervisor.libc.Libc;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -19,6 +20,8 @@ import java.util.Set;
  * <p>DHCP is needed because distribution images expect it, and few kernels still read an address from the command line.
  */
 final class Dnsmasq {
+    private static final int SIGHUP = 1;
+
     private final Path folder;
     private final String bridge;
     private final CommandRunner runner;
@@ -80,8 +83,10 @@ final class Dnsmasq {
         List<String> command = command(folder, bridge, subnet);
         Optional<ProcessHandle> running = running();
         if (running.isPresent() && PidFile.commandLine(running.get().pid()).equals(command)) {
-            runner.run("kill", "-HUP", Long.toString(running.get().pid()));
-            return;
+            int pid = (int) running.get().pid();
+            if (Libc.C.tgkill(pid, pid, SIGHUP) == 0) {
+                return;
+            }
         }
         running.ifPresent(PidFile::end);
         runner.run(command, ""); // dnsmasq returns once it is ready.

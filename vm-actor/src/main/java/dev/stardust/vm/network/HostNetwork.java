@@ -165,8 +165,7 @@ public final class HostNetwork implements AutoCloseable {
             startPasst(nic);
             return nic;
         }
-        HostLinks bridges = HostLinks.bridges(runner);
-        if (spec.bridge() != null && !bridges.has(spec.bridge())) {
+        if (spec.bridge() != null && !HostLinks.bridges(runner).has(spec.bridge())) {
             throw new NetworkException(
                     "there is no bridge " + spec.bridge() + " on this host: create it with 'ip link add "
                             + spec.bridge() + " type bridge', or use a nat network");
@@ -175,7 +174,7 @@ public final class HostNetwork implements AutoCloseable {
         saveState(state.with(nic));
         try {
             if (nic.behindNat()) {
-                prepareNat(bridges, nic);
+                prepareNat(nic);
             }
             if (kept) {
                 firewall.check(nic.bridge(), nic.behindNat());
@@ -300,12 +299,12 @@ public final class HostNetwork implements AutoCloseable {
                 .toList();
     }
 
-    private void prepareNat(HostLinks bridges, GuestNic added) {
+    private void prepareNat(GuestNic added) {
         Subnet subnet = Subnet.parse(state.subnet());
         if (natMade) {
             nat.update(subnet, state.behindNat(), !added.ports().isEmpty());
         } else {
-            nat.make(bridges, subnet, state.behindNat());
+            nat.make(HostLinks.bridges(runner), subnet, state.behindNat());
             madeNat();
         }
     }

@@ -54,10 +54,10 @@ public final class BootCache {
     }
 
     /** Returns whether the VM is removed when it exits (--rm). */
-    boolean isAutoRemoved(String vm) {
+    boolean isAutoRemoved(ResolvedSpec vm) {
         return catalog.now()
-                .find(Kind.VMS, vm)
-                .filter(entry -> entry.passing() != null)
+                .find(Kind.VMS, vm.name())
+                .filter(entry -> entry.passing() != null && entry.spec().isSameVm(vm))
                 .isPresent();
     }
 

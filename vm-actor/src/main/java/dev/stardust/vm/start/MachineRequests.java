@@ -144,7 +144,7 @@ public final class MachineRequests {
     }
 
     /** Like {@link #prepare}, and also writes the files of the container's layers. */
-    ContainerPlan prepareContainer(PlacedVm vm, StartSource source) throws IOException {
+    ContainerPlan prepareContainer(PlacedVm vm, StartSource source, boolean autoRemoved) throws IOException {
         ContainerRules.requireValid(vm.spec());
         CreateMachine machine = prepare(vm, source, Loading.COMPLETE);
         ChunkId root = ChunkId.ofHex(vm.spec().disks().get(0).manifest());
@@ -153,7 +153,8 @@ public final class MachineRequests {
                 machine,
                 disks.layerFiles().prepare(root, machine.folder()),
                 disks.layerFiles().parts(root).sizeBytes(),
-                firstAddress(vm.spec()));
+                firstAddress(vm.spec()),
+                autoRemoved);
     }
 
     public ContainerLauncher containers() {

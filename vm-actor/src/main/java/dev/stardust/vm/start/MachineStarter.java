@@ -122,7 +122,7 @@ public final class MachineStarter implements AutoCloseable {
 
     private CompletionStage<RemoteMachine> createAndRun(PlacedVm vm, StartSource source) {
         if (vm.spec().hypervisor().has(Capability.HOST_KERNEL)) {
-            return blocking.get(() -> requests.prepareContainer(vm, source))
+            return blocking.get(() -> requests.prepareContainer(vm, source, bootCache.isAutoRemoved(vm.spec())))
                     .thenCompose(plan -> startInWorker(vm, plan.machine())
                             .thenCompose(machine -> destroyOnFailure(machine, blocking.run(() -> requests.containers()
                                     .launch(plan)))));
@@ -156,7 +156,7 @@ public final class MachineStarter implements AutoCloseable {
                 && !spec.strict()
                 && !requests.mergesPages() // A spare may be mergeable although this VM must not be.
                 && spec.hostPorts().isEmpty()
-                && bootCache.isAutoRemoved(vm.name())
+                && bootCache.isAutoRemoved(vm.spec())
                 && vm.permit().get() == null;
         return eligible ? spares.take(vm) : CompletableFuture.completedStage(Optional.empty());
     }

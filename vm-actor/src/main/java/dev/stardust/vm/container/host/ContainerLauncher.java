@@ -75,6 +75,8 @@ public final class ContainerLauncher {
                         "0",
                         "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY",
                         cgroups.isUnified() ? "1" : "0"));
+        // The agent installs the filter, before any program of the image runs.
+        shim.environment().put("SYSTEMD_SECCOMP", "0");
         awaitReady(spec.name(), shim.start());
     }
 

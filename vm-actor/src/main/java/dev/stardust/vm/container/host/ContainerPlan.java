@@ -12,6 +12,12 @@ import java.util.List;
  * @param layers the files of its layers, lowest first
  * @param writableOffset the position of the ext4 file system on its root disk
  * @param address the IP configuration of its first interface in the guest agent's format, or null
+ * @param autoRemoved whether it is removed when it stops, so that its root disk need not survive a crash
  */
 public record ContainerPlan(
-        ResolvedSpec spec, CreateMachine machine, List<Path> layers, long writableOffset, String address) {}
+        ResolvedSpec spec,
+        CreateMachine machine,
+        List<Path> layers,
+        long writableOffset,
+        String address,
+        boolean autoRemoved) {}

@@ -61,9 +61,11 @@ final class ShimCommand {
         Collections.reverse(topFirst);
         topFirst.stream().distinct().forEach(layer -> add("layer", layer));
         long offset = plan.writableOffset();
+        String writable = plan.autoRemoved() ? "volatile" : "rw";
         for (DiskFiles disk : plan.machine().disks()) {
-            add("disk", disk.serial(), offset, disk.readOnly() ? "ro" : "rw");
+            add("disk", disk.serial(), offset, disk.readOnly() ? "ro" : writable);
             offset = 0;
+            writable = "rw";
         }
         for (FolderMount mount : plan.spec().extras().folders()) {
             add(
