@@ -40,6 +40,9 @@ bool container_begin(const char *options) {
     char byte = 0;
     cmdline_set(options);
     const char *name = cmdline_word("stardust.host");
+    if (read(CONTAINER_SETUP, &byte, 1) != 1) { /* The shim mounts the image meanwhile. */
+        return false;
+    }
     prepared = open("/mounts", O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (prepared < 0 || name == NULL || sethostname(name, strlen(name)) < 0 || !switch_root()) {
         dprintf(2, "cannot mount /dev, /proc and /sys in the image: %m\n");

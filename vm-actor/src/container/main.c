@@ -118,7 +118,7 @@ int main(int count, char **values) {
     int listener = listen_at(text("%s/agent.sock", container.sockets));
     umask(022);
     container.first_user = users_reserve();
-    mounts_create(&container);
+    mounts_prepare(&container);
 
     must(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, setup), "create a socket pair");
     must(setsockopt(setup[0], SOL_SOCKET, SO_PASSCRED, &(int){1}, sizeof(int)), "request credentials");
@@ -129,6 +129,8 @@ int main(int count, char **values) {
     close(console);
     close(listener);
     close(setup[1]);
+    mounts_create(&container); /* This takes about as long as the start of systemd-nspawn. */
+    write_all(setup[0], "", 1);
     pid_t init = await_agent(setup[0], worker);
     if (init > 0) {
         int init_pidfd = watch(init);

@@ -15,7 +15,7 @@
 enum { SUPERBLOCK_AT = 1024, WORDS = 256, BLOCKS_LOW = 1, LOG_BLOCK_KIB = 6, MOUNT_TIME = 11, INCOMPATIBLE = 24, BLOCKS_HIGH = 84 };
 enum { NEEDS_RECOVERY = 4 };
 
-static int mapping;
+static int mapping, layers[MAX_ITEMS], directories[MAX_ITEMS];
 
 static const char *path_of(int fd) { return text("/proc/self/fd/%d", fd); }
 
@@ -74,19 +74,21 @@ static void mount_disk(const struct container *container, struct disk *disk, con
     bool grows = !disk->read_only && blocks > (super[BLOCKS_LOW] | (uint64_t)super[BLOCKS_HIGH] << 32);
     /* Growing a mounted file system is journaled, but needs a capability that some hosts withhold from root. */
     bool online = prctl(PR_CAPBSET_READ, CAP_SYS_RESOURCE) == 1;
-    if (grows && !online) {
+    /* A root disk that was never mounted has no data to lose, so it takes the faster way. Its mount flushes it. */
+    bool unused = disk == container->disks && super[MOUNT_TIME] == 0;
+    if (grows && (unused || !online)) {
         if ((super[INCOMPATIBLE] & NEEDS_RECOVERY) != 0) {
             close(mount_device("ext4", disk->loop, false, disk->serial));
         }
-        /* A root disk that was never mounted has no data to lose, and its mount flushes it. */
-        disk->traffic->skips_flushes = disk == container->disks && super[MOUNT_TIME] == 0;
+        disk->traffic->skips_flushes = unused;
         grow_unmounted(container->resize2fs, disk);
+        grows = false;
     }
     disk->traffic->skips_flushes = disk->is_volatile;
     attach(mount_device("ext4", disk->loop, disk->read_only, disk->serial), path, disk->read_only, disk->serial);
     close(disk->loop);
     disk->root = must(open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC), "open %s", disk->serial);
-    if (grows && online) {
+    if (grows) {
         must(ioctl(disk->root, RESIZE_EXT4, &blocks), "grow the file system of %s", disk->serial);
     }
 }
@@ -104,7 +106,7 @@ static void mount_overlay(const int *loops, int count) {
 
 static void create_skeleton(int agent) {
     must(mount("tmpfs", "/run", "tmpfs", MS_NOSUID, "mode=0755"), "mount a private /run");
-    must(chdir("/run"), "enter /run");
+    must(mount(NULL, "/run", NULL, MS_SHARED, NULL), "let later mounts reach the container");
     new_directory(SKELETON);
     new_directory(SKELETON "/mounts");
     /* systemd-nspawn requires /usr, and would create the others as writable for the container. */
@@ -121,8 +123,7 @@ static int clone_tree(const char *path) {
     return must(open_tree(AT_FDCWD, path, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE), "open %s", path);
 }
 
-void mounts_create(struct container *container) {
-    int layers[MAX_ITEMS], directories[MAX_ITEMS];
+void mounts_prepare(struct container *container) {
     mapping = users_mapping(container->first_user);
     for (struct disk *disk = container->disks; disk < container->disks + container->disk_count; disk++) {
         disk->loop = loop_attach(disk_open(container->sockets, disk), disk->offset, disk->read_only);
@@ -136,6 +137,10 @@ void mounts_create(struct container *container) {
         directories[i] = clone_tree(container->directories[i].path);
     }
     create_skeleton(clone_tree(container->agent));
+}
+
+void mounts_create(struct container *container) {
+    must(chdir("/run"), "enter /run");
     for (int i = 0; i < container->disk_count; i++) {
         struct disk *disk = &container->disks[i];
         mount_disk(container, disk, i == 0 ? "disk" : text(SKELETON "/mounts/%s", disk->serial));

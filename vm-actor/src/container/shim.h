@@ -90,7 +90,9 @@ int loop_of_layer(const char *path);
 
 /* --- mounts.c --- */
 
-/* Moves this process to a new mount namespace, and builds SKELETON there. */
+/* Opens all sources, enters a new mount namespace and creates SKELETON. */
+void mounts_prepare(struct container *container);
+/* Mounts the image, the volumes and the host directories below SKELETON. */
 void mounts_create(struct container *container);
 /* Returns when all writes have reached the worker. */
 void mounts_release(struct container *container);

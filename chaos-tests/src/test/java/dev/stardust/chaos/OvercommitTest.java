@@ -212,6 +212,7 @@ class OvercommitTest {
         operator.await("/vms", "", "waiting for host memory");
         LocalCluster.killNode(operator.at());
         nodes.start(operator.at());
+        nodes.awaitState(operator.at(), "member", Operator.LIMIT_MS);
         assertIntact(List.of("a", "b"), 281);
     }
 }

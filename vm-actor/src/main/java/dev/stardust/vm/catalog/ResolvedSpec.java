@@ -302,16 +302,7 @@ public record ResolvedSpec(
 
     /** Resolves a spec against a view of the cluster state. */
     public static ResolvedSpec of(VmSpec spec, Picture picture, Sizes sizes) {
-        SnapshotEntry snapshot =
-                spec.base() == null ? null : picture.all(Kind.SNAPSHOTS).get(spec.base());
-        return snapshot != null
-                ? snapshot.begin(spec)
-                : of(
-                        spec,
-                        picture.all(Kind.IMAGES),
-                        picture.all(Kind.BASES),
-                        picture.kernels(),
-                        SpecResolver.keepingRoot(picture.vms().get(spec.name()), sizes));
+        return SpecResolver.resolve(spec, picture, sizes);
     }
 
     /**

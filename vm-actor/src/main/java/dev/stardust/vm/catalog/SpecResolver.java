@@ -26,6 +26,19 @@ final class SpecResolver {
 
     private SpecResolver() {}
 
+    static ResolvedSpec resolve(VmSpec spec, Picture picture, Sizes sizes) {
+        SnapshotEntry snapshot =
+                spec.base() == null ? null : picture.all(Kind.SNAPSHOTS).get(spec.base());
+        return snapshot != null
+                ? snapshot.begin(spec)
+                : resolve(
+                        spec,
+                        picture.all(Kind.IMAGES),
+                        picture.all(Kind.BASES),
+                        picture.kernels(),
+                        keepingRoot(picture.vms().get(spec.name()), sizes));
+    }
+
     static ResolvedSpec resolve(
             VmSpec spec, Map<String, ImageEntry> images, Map<String, BaseEntry> bases, Kernels kernels, Sizes sizes) {
         spec.disks().forEach(disk -> find("image", disk.image(), images, spec.name()));

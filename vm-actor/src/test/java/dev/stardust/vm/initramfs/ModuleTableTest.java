@@ -42,6 +42,7 @@ class ModuleTableTest {
                 List.of(
                         "virtio:d00000002v* 00-virtio_ring.ko 01-virtio.ko 02-virtio_blk.ko",
                         "fs-xfs 03-libcrc32c.ko 04-xfs.ko",
+                        "fs-overlay 05-overlay.ko",
                         "later 00-virtio_ring.ko 01-virtio.ko 02-virtio_blk.ko",
                         "later 05-overlay.ko",
                         "hotplug-virtio_mem 00-virtio_ring.ko 01-virtio.ko 06-virtio_mem.ko"),

@@ -10,11 +10,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.DigestInputStream;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
+import org.apache.commons.compress.archivers.tar.TarFile;
 
 /** Creates the layers and images of the density benchmark. */
 final class DensityImages {
@@ -34,6 +36,21 @@ final class DensityImages {
                                         "--include=python3",
                                         "bookworm",
                                         tar.toString())));
+    }
+
+    /** Returns the paths of the largest files of {@link #debian} that together have at least that size. */
+    static List<String> largestFiles(long bytes) throws IOException {
+        List<String> paths = new ArrayList<>();
+        try (TarFile tar = new TarFile(debian())) {
+            List<TarArchiveEntry> entries = new ArrayList<>(tar.getEntries());
+            entries.sort(Comparator.comparingLong(TarArchiveEntry::getSize).reversed());
+            for (long sum = 0; sum < bytes; ) {
+                TarArchiveEntry entry = entries.get(paths.size());
+                paths.add("/" + entry.getName());
+                sum += entry.getSize();
+            }
+        }
+        return paths;
     }
 
     /** Writes a layer of incompressible files of 1 MiB each, in {@code /data-SEED}. */

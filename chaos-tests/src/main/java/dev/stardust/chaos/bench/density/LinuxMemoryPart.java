@@ -2,7 +2,6 @@ package dev.stardust.chaos.bench.density;
 
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Teardown;
-import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.bench.Timings;
 import dev.stardust.chaos.lab.BusyboxInitrd;
 import dev.stardust.chaos.lab.LabCache;
@@ -18,10 +17,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** Measures the host memory of Debian VMs that serve pages, beside plain QEMUs with the same kernel and files. */
 final class LinuxMemoryPart {
-    private static final int SETTLE_S = 15;
+    private static final int SETTLE_S = 8;
     private static final int READ_MIB = 100;
 
     private static final String PLAIN_INIT =
@@ -51,22 +51,38 @@ final class LinuxMemoryPart {
         report.add(table.row(after.row("Stardust, with its workers and the node's growth", before, vms)));
         report.add("Ratio of the PSS to plain QEMU: " + Timings.ratio(after.pssMibEach(before, vms), plainMib)
                 + ". Each VM starts with `run`, not as a clone, and KSM is off.");
-        report.add("Reading " + READ_MIB + " MiB of the image's files adds "
-                + Footprint.mib(readGrowthMib(node, "web-" + (vms - 1)))
-                + " MiB to a VM's private memory, as `stats` shows it.");
+        measureReads(node, "web-" + (vms - 1), report);
     }
 
-    private static double readGrowthMib(DensityNode node, String vm) {
-        String read = "find /usr/lib /usr/bin -type f -size +16k -exec cat {} + 2>/dev/null | head -c %d | wc -c";
-        // The first run reads one byte, so that the memory of the programs themselves is not counted.
-        node.run("exec", vm, "sh", "-c", read.formatted(1).replace("/usr/lib /usr/bin", "/usr/bin/cat"));
+    private static void measureReads(DensityNode node, String vm, Report report) throws IOException {
+        List<String> files = DensityImages.largestFiles(READ_MIB << 20);
+        // Run the programs once, so that their own memory is not counted.
+        read(node, vm, List.of("/etc/os-release"));
         long before = privateBytes(node, vm);
-        String count =
-                node.run("exec", vm, "sh", "-c", read.formatted(READ_MIB << 20)).strip();
-        if (Long.parseLong(count) != READ_MIB << 20) {
-            throw new ToolException(ToolException.INTERNAL, "the guest read only " + count + " bytes");
-        }
-        return (privateBytes(node, vm) - before) / (double) (1 << 20);
+        long readBytes = read(node, vm, files);
+        long afterRead = privateBytes(node, vm);
+        String names =
+                node.run("exec", vm, "sh", "-c", "find /usr -size +0 | wc -l").strip();
+        long afterWalk = privateBytes(node, vm);
+        report.add(
+                "Reading %s MiB from the image's %d largest files adds %s MiB to a VM's private memory in `stats`. Looking up %s files then adds %s MiB, because the guest caches their inodes."
+                        .formatted(
+                                mib(readBytes),
+                                files.size(),
+                                mib(afterRead - before),
+                                names,
+                                mib(afterWalk - afterRead)));
+    }
+
+    /** Returns the number of bytes that the guest has read. */
+    private static long read(DensityNode node, String vm, List<String> files) {
+        Stream<String> command = Stream.of("exec", vm, "sh", "-c", "cat \"$@\" | wc -c", "sh");
+        return Long.parseLong(node.run(Stream.concat(command, files.stream()).toArray(String[]::new))
+                .strip());
+    }
+
+    private static String mib(long bytes) {
+        return Footprint.mib(bytes / (double) (1 << 20));
     }
 
     private static long privateBytes(DensityNode node, String vm) {

@@ -14,6 +14,9 @@ record WebServer(int port) {
     static final String COMMAND = "python3 -m http.server --directory /etc 80";
     private static final int READ_TIMEOUT_MS = 60_000;
 
+    /** QEMU accepts a connection to a booting guest, and then retries it only rarely. */
+    private static final int POLL_TIMEOUT_MS = 2_000;
+
     static WebServer onFreePort() throws IOException {
         try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             return new WebServer(free.getLocalPort());
@@ -27,7 +30,7 @@ record WebServer(int port) {
     void awaitPage() {
         LocalCluster.await("port " + port + " serves a page", DensityNode.TIMEOUT_MS, () -> {
             try {
-                fetchPage();
+                fetchPage(POLL_TIMEOUT_MS);
                 return true;
             } catch (UncheckedIOException notYet) {
                 return false;
@@ -37,8 +40,12 @@ record WebServer(int port) {
 
     /** Makes exactly one request, and fails unless it returns the page. */
     void fetchPage() {
+        fetchPage(READ_TIMEOUT_MS);
+    }
+
+    private void fetchPage(int timeoutMs) {
         try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), port)) {
-            socket.setSoTimeout(READ_TIMEOUT_MS);
+            socket.setSoTimeout(timeoutMs);
             socket.getOutputStream().write("GET /os-release HTTP/1.0\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
             String response = new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
             if (!response.contains("ID=debian")) {
