@@ -173,6 +173,7 @@ class ContainersTest {
         Path shared = Files.createDirectory(hosts.files().resolve("shared"));
         user.out(RUN + "-d --name busy --cpus 1 -v " + shared + ":/rw -v " + shared + ":/ro:ro box sleep 999");
         user.shell("busy", "echo out >/rw/file && test -e /ro/file && ! touch /ro/other");
+        user.shell("busy", "busybox mount -o remount,bind,rw /ro; test -e /ro/file && ! touch /ro/other");
         assertEquals(0, Files.getAttribute(shared.resolve("file"), "unix:uid"));
         String cgroups = "cat $(find /sys/fs/cgroup -regex '.*/stardust-[^/]*-busy[.][^/]*/%s')";
         assertTrue(hosts.shell()

@@ -95,7 +95,7 @@ class PersistentGuestTest {
                 stardust-memory status
                 """;
         assertEquals(
-                "0 0 2 2 2 2 6 3 1 0 0 0 7\na 2097152 0640\ncounter 4194304 0600\nclean (6144 of 32768 KiB in use)\n",
+                "0 0 2 2 2 2 6 3 1 0 0 0 8\na 2097152 0640\ncounter 4194304 0600\nclean (6144 of 32768 KiB in use)\n",
                 pair.cli()
                         .run("exec", "--user", "1000", VM, "sh", "-c", commands)
                         .ok()
