@@ -216,7 +216,9 @@ final class SleepHandler {
     }
 
     private static void logFailure(VmReply result) {
-        if (!result.ok()) {
+        if (result.code() == ErrorCode.CONFLICT) {
+            LOG.debug("{}", result.message()); // The VM is busy, for example with a migration.
+        } else if (!result.ok()) {
             LOG.warn("{}", result.message());
         }
     }

@@ -13,8 +13,11 @@ import dev.stardust.vm.spec.Hardware;
 import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import org.agrona.BitUtil;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,6 +30,11 @@ import org.slf4j.LoggerFactory;
 public final class DaxWindows implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DaxWindows.class);
     private static final long GIB = 1L << 30;
+
+    /** How long a VM waits for a few missing chunks before it loads them lazily, and before it starts without DAX. */
+    private static final int LAZY_PATIENCE_S = 2;
+
+    private static final int FALLBACK_PATIENCE_S = 30;
 
     private final LayerFiles files;
     private final VmDirectories directories;
@@ -88,20 +96,30 @@ public final class DaxWindows implements AutoCloseable {
         if (!files.ensureSpace(layers)) {
             return "the host has too little free space for the layer files";
         }
-        return isRemote(layers) && !lazyMemory.isEnabled()
+        return !lazyMemory.isEnabled() && !fetchFew(layers, FALLBACK_PATIENCE_S)
                 ? "the layers are not on this host yet, and it cannot load memory lazily"
                 : null;
     }
 
-    /** Returns whether completing the files needs a download that a VM should not wait for. */
-    private boolean isRemote(LayerParts layers) throws IOException {
+    /** Fetches the missing chunks of the files if they are few. Returns false if there are more, or if their source stalls. */
+    private boolean fetchFew(LayerParts layers, int patienceS) throws IOException {
         Manifest extents = layers.extents(files.incomplete(layers));
+        Set<ChunkId> missing = new HashSet<>();
         long bytes = 0;
-        long limit = lazyMemory.maxAwaitedLayerBytes();
-        for (int i = 0; i < extents.count() && bytes <= limit; i++) {
-            bytes += chunks.has(extents.id(i)) ? 0 : extents.length(i);
+        for (int i = 0; i < extents.count(); i++) {
+            if (!chunks.has(extents.id(i)) && missing.add(extents.id(i))) {
+                bytes += extents.length(i);
+            }
+            if (bytes > lazyMemory.maxAwaitedLayerBytes()) {
+                return false;
+            }
         }
-        return bytes > limit;
+        return missing.isEmpty()
+                || chunks.bring(missing)
+                        .handle((report, failure) -> failure == null)
+                        .toCompletableFuture()
+                        .completeOnTimeout(false, patienceS, TimeUnit.SECONDS)
+                        .join();
     }
 
     /** Prepares the files of a VM's window, after its disks. Returns null if the VM has no window. */
@@ -112,7 +130,7 @@ public final class DaxWindows implements AutoCloseable {
         LayerParts layers = layers(vm);
         Path directory = directories.of(vm.name());
         files.reserve(layers, directory);
-        Optional<Path> here = mayLoadLazily && isRemote(layers) && lazyMemory.isEnabled()
+        Optional<Path> here = mayLoadLazily && lazyMemory.isEnabled() && !fetchFew(layers, LAZY_PATIENCE_S)
                 ? lazy.begin(layers, directory)
                 : Optional.empty();
         if (here.isEmpty()) {
