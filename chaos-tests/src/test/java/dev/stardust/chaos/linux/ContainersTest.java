@@ -9,6 +9,7 @@ import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.everyday.Expected;
 import dev.stardust.chaos.everyday.Row;
 import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.vm.container.host.ContainerSupport;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.Socket;
@@ -19,6 +20,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -34,6 +36,7 @@ class ContainersTest {
 
     @BeforeAll
     static void start() throws Exception {
+        ContainerSupport.problem().ifPresent(why -> Assumptions.abort("this host cannot run containers: " + why));
         hosts = new ContainerHosts();
         user = hosts.add().start();
     }
@@ -47,7 +50,9 @@ class ContainersTest {
 
     @AfterAll
     static void stop() throws IOException {
-        hosts.close();
+        if (hosts != null) {
+            hosts.close();
+        }
     }
 
     private static void assertRefused(String reason, Cli.Answer answer) {
@@ -73,8 +78,10 @@ class ContainersTest {
     void containerIsIsolatedServesItsPortAndKeepsItsVolume() throws Exception {
         user.out(RUN + "-d --name site -m 64MiB --read-only -p 8080:80 -v kept:/data box busybox httpd -f -h /etc");
         awaitPage(user.at().address());
+        // A host either enforces the memory limit or warns that it cannot.
+        int overLimit = user.out("ps").contains("limits on memory") ? 0 : 137;
         assertEquals(
-                System.getProperty("os.version") + "\nshifted\neth0\nlo\n137\n",
+                System.getProperty("os.version") + "\nshifted\neth0\nlo\n" + overLimit + "\n",
                 user.shell(
                         "site",
                         """

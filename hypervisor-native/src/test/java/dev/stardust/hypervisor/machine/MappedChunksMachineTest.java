@@ -15,6 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the window of mapped chunks under a running guest, which verifies it and tries to overwrite it. */
 @Tag("kvm")
+@Tag("soak")
 @Timeout(240)
 class MappedChunksMachineTest {
     @TempDir

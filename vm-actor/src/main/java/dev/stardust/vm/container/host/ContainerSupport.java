@@ -68,6 +68,11 @@ public final class ContainerSupport {
                         + " file system. Install that kernel module and restart the node");
             }
         }
+        // Loop devices are created on demand, and only devtmpfs shows the new ones.
+        if (!Files.exists(root.resolve("dev/loop0"))
+                && !Files.readString(root.resolve("proc/mounts")).contains(" /dev devtmpfs ")) {
+            return Optional.of("its /dev has no loop devices. Start the node with the host's /dev");
+        }
         return Stream.of("dev/fuse", "dev/loop-control", "dev/net/tun")
                 .filter(device -> !Files.exists(root.resolve(device)))
                 .findFirst()
