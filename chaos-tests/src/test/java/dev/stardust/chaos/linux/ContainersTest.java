@@ -18,9 +18,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -36,7 +36,6 @@ class ContainersTest {
 
     @BeforeAll
     static void start() throws Exception {
-        ContainerSupport.problem().ifPresent(why -> Assumptions.abort("this host cannot run containers: " + why));
         hosts = new ContainerHosts();
         user = hosts.add().start();
     }
@@ -50,9 +49,7 @@ class ContainersTest {
 
     @AfterAll
     static void stop() throws IOException {
-        if (hosts != null) {
-            hosts.close();
-        }
+        hosts.close();
     }
 
     private static void assertRefused(String reason, Cli.Answer answer) {
@@ -75,7 +72,17 @@ class ContainersTest {
     }
 
     @Test
-    void containerIsIsolatedServesItsPortAndKeepsItsVolume() throws Exception {
+    void containerRunsOrIsRefusedWithTheHostsReason() throws Exception {
+        Optional<String> problem = ContainerSupport.problem();
+        if (problem.isPresent()) {
+            System.out.println("stardust: only the refusal of containers is tested on this host: " + problem.get());
+            assertRefused(problem.get(), user.type(RUN + "-d box true"));
+        } else {
+            assertIsolatedWithPortAndVolume();
+        }
+    }
+
+    private void assertIsolatedWithPortAndVolume() throws Exception {
         user.out(RUN + "-d --name site -m 64MiB --read-only -p 8080:80 -v kept:/data box busybox httpd -f -h /etc");
         awaitPage(user.at().address());
         // A host either enforces the memory limit or warns that it cannot.
