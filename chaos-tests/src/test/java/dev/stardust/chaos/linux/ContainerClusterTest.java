@@ -5,12 +5,16 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Operator;
 import dev.stardust.ops.demo.LocalCluster;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 
-/** Moves containers between hosts. */
+/** Container tests that need a cluster of their own. */
 @Tag("soak")
 @Timeout(600)
 class ContainerClusterTest {
@@ -59,6 +63,26 @@ class ContainerClusterTest {
             assertTrue(first.stream()
                     .noneMatch(process -> process.info().command().orElse("").endsWith("busybox")));
             assertEquals("flushed\n", user.shell("safe", "cat /data/file"));
+        }
+    }
+
+    @Test
+    void containerWithAHundredLayersRunsOnAnEncryptedHost(@TempDir Path directory) throws Exception {
+        try (ContainerHosts hosts = new ContainerHosts()) {
+            Path key =
+                    Files.writeString(Files.createTempFile(directory, "master", ".key"), "0123456789abcdef".repeat(4));
+            Operator user = hosts.add("sh", "-c", "exec \"$@\" --master-key-file \"$0\"", key.toString())
+                    .start();
+            user.out("cluster export-key " + hosts.files().resolve("recovery"));
+            user.out("cluster encrypt");
+            List<byte[]> layers = new ArrayList<>(PortableLayersTest.numbered(99));
+            layers.add(0, ContainerArchive.layer(tar -> {}));
+            user.out("load -i " + ContainerArchive.write(hosts.files().resolve("deep.tar"), "{}", layers));
+            user.out("run --runtime container -d --net none --name deep deep sleep 999");
+            user.shell("deep", "touch /many/new");
+            user.out("commit deep deeper");
+            assertEquals("97\n98\nnew\n", user.out("run --runtime container --rm --net none deeper ls /many"));
+            user.out("rm --force deep");
         }
     }
 }

@@ -90,7 +90,7 @@ class PortableLayersTest {
                 .toArray(String[]::new));
     }
 
-    private static List<byte[]> numbered(int count) throws IOException {
+    static List<byte[]> numbered(int count) throws IOException {
         List<byte[]> layers = new ArrayList<>();
         for (int i = 0; i < count; i++) {
             layers.add(layer("many/" + i, "many/.wh." + (i - 2)));
