@@ -1,10 +1,11 @@
 package dev.stardust.chaos;
 
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import org.junit.jupiter.api.Assumptions;
 
 /** Makes the kernel's KSM scanner fast for a test, and then restores its settings. The node has to start it. */
 public final class FastKsm implements AutoCloseable {
@@ -15,7 +16,7 @@ public final class FastKsm implements AutoCloseable {
     private final List<String> rate;
 
     public FastKsm() throws IOException {
-        Assumptions.assumeTrue(Files.isWritable(RUN), "this test needs write access to " + RUN);
+        assertTrue(Files.isWritable(RUN), "this test needs write access to " + RUN);
         run = Files.readAllLines(RUN);
         rate = Files.readAllLines(RATE);
         Files.writeString(RATE, "4000");

@@ -15,7 +15,6 @@ import java.util.concurrent.Callable;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -120,7 +119,7 @@ class PortablePressureTest {
                 .map(line -> Path.of("/sys/fs/cgroup/memory", line.split(":", 3)[2]))
                 .filter(Files::isWritable)
                 .findFirst();
-        Assumptions.assumeTrue(own.isPresent(), "this test needs a writable memory cgroup of version 1");
+        assertTrue(own.isPresent(), "this test needs a writable memory cgroup of version 1");
         Path cgroup = Files.createDirectory(
                 own.get().resolve("stardust-test-" + ProcessHandle.current().pid()));
         try {
