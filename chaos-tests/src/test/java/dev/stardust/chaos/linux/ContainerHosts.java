@@ -19,13 +19,18 @@ import java.util.stream.Stream;
 
 /** Nodes in network namespaces, which keep the bridges and firewall rules of containers away from this machine. */
 final class ContainerHosts implements AutoCloseable {
-    private final Network network = Network.create("sdct", "10.216.0.");
-    private final LocalCluster nodes = new LocalCluster(
-            Files.createTempDirectory("stardust-ct-"),
-            List.of("--memory-mib", "4096", "--hypervisor", "qemu", "--registry", "127.0.0.1:1"));
+    private final Network network;
+    private final LocalCluster nodes;
     private Shell shell;
 
-    ContainerHosts() throws IOException {}
+    /** Ends the test as "not run here" if this host cannot run containers. */
+    ContainerHosts() throws IOException {
+        ContainerRequirements.assumeContainers();
+        network = Network.create("sdct", "10.216.0.");
+        nodes = new LocalCluster(
+                Files.createTempDirectory("stardust-ct-"),
+                List.of("--memory-mib", "4096", "--hypervisor", "qemu", "--registry", "127.0.0.1:1"));
+    }
 
     /** Adds a node whose command line starts with {@code prefix}. */
     ContainerHosts add(String... prefix) {

@@ -9,7 +9,6 @@ import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.everyday.Expected;
 import dev.stardust.chaos.everyday.Row;
 import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.vm.container.host.ContainerSupport;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.Socket;
@@ -18,10 +17,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -34,14 +32,20 @@ class ContainersTest {
     private static ContainerHosts hosts;
     private static Operator user;
 
-    @BeforeAll
-    static void start() throws Exception {
-        hosts = new ContainerHosts();
-        user = hosts.add().start();
+    /** Not in {@code @BeforeAll}, so that each test counts as "not run here" on a host without containers. */
+    @BeforeEach
+    void startOnce() throws Exception {
+        if (hosts == null) {
+            hosts = new ContainerHosts();
+            user = hosts.add().start();
+        }
     }
 
     @AfterEach
     void removeContainers() {
+        if (user == null) {
+            return;
+        }
         user.get("/vms").forEach(vm -> user.nodes()
                 .client(user.at())
                 .delete("/vms/" + vm.path("name").asText() + "?force=true"));
@@ -49,7 +53,9 @@ class ContainersTest {
 
     @AfterAll
     static void stop() throws IOException {
-        hosts.close();
+        if (hosts != null) {
+            hosts.close();
+        }
     }
 
     private static void assertRefused(String reason, Cli.Answer answer) {
@@ -72,23 +78,22 @@ class ContainersTest {
     }
 
     @Test
-    void containerRunsOrIsRefusedWithTheHostsReason() throws Exception {
-        Optional<String> problem = ContainerSupport.problem();
-        if (problem.isPresent()) {
-            System.out.println("stardust: only the refusal of containers is tested on this host: " + problem.get());
-            assertRefused(problem.get(), user.type(RUN + "-d box true"));
-        } else {
-            assertIsolatedWithPortAndVolume();
-        }
+    void memoryLimitKillsTheProcessThatExceedsIt() throws Exception {
+        ContainerRequirements.assumeController("memory");
+        user.out(RUN + "-d --name small -m 64MiB --net none box sleep 999");
+        assertEquals(
+                "0\n137\n",
+                user.shell(
+                        "small",
+                        "for mib in 10 100; do busybox dd if=/dev/zero of=/dev/null bs=${mib}M count=1; echo $?; done"));
     }
 
-    private void assertIsolatedWithPortAndVolume() throws Exception {
+    @Test
+    void containerIsIsolatedAndHasItsPortAndVolume() throws Exception {
         user.out(RUN + "-d --name site -m 64MiB --read-only -p 8080:80 -v kept:/data box busybox httpd -f -h /etc");
         awaitPage(user.at().address());
-        // A host either enforces the memory limit or warns that it cannot.
-        int overLimit = user.out("ps").contains("limits on memory") ? 0 : 137;
         assertEquals(
-                System.getProperty("os.version") + "\nshifted\neth0\nlo\n" + overLimit + "\n",
+                System.getProperty("os.version") + "\nshifted\neth0\nlo\n",
                 user.shell(
                         "site",
                         """
@@ -96,7 +101,6 @@ class ContainersTest {
         read inside outside count </proc/self/uid_map; test $outside -gt 65535 && echo shifted
         ls /sys/class/net
                         grep -q "Seccomp:.2" /proc/self/status && ! busybox adjtimex >/dev/null || echo unfiltered
-        busybox dd if=/dev/zero of=/dev/null bs=100M count=1; echo $?
         """));
         assertRefused("is a container", user.type("snapshot create site --type memory"));
         List<ProcessHandle> processes = hosts.processes("node-1", "site");
@@ -184,6 +188,8 @@ class ContainersTest {
     @Test
     @Tag("soak")
     void hostDirectoriesLimitsAndPauseWork() throws Exception {
+        ContainerRequirements.assumeController("memory");
+        ContainerRequirements.assumeController("cpu");
         Path shared = Files.createDirectory(hosts.files().resolve("shared"));
         user.out(RUN + "-d --name busy --cpus 1 -v " + shared + ":/rw -v " + shared + ":/ro:ro box sleep 999");
         user.shell("busy", "echo out >/rw/file && test -e /ro/file && ! touch /ro/other");
