@@ -23,7 +23,7 @@
     <test.jvms>1</test.jvms>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <!-- Tags of excluded tests. Long tests that seldom fail run in 'stardust soak tests'. -->
+    <!-- Tags of excluded tests. Long tests that seldom fail run in 'stardust soak all'. -->
     <excludedGroups>soak</excludedGroups>
     <!-- Modules with tests of Stardust's VMM (tag kvm) set this to false. The others save a JVM start. -->
     <vmm.tests.none>true</vmm.tests.none>
@@ -35,9 +35,7 @@
     <linux.tests.none>false</linux.tests.none>
     <vmm.tests.jvm>${java.home}/bin/java</vmm.tests.jvm>
     <vmm.tests.jvms>1</vmm.tests.jvms>
-    <!-- Set to one retry where guests are emulated, because those occasionally hang or are late. -->
-    <!-- Processes and guests can be late beside the second lane. The summary names each test that needed its retry. -->
-    <surefire.rerunFailingTestsCount>1</surefire.rerunFailingTestsCount>
+    <!-- 1 in a lab machine. The summary accepts a retry only after a known stall of the emulator. -->
     <vmm.tests.reruns>0</vmm.tests.reruns>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <aeron.version>1.51.0</aeron.version>

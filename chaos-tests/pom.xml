@@ -76,7 +76,6 @@
               <forkCount>1</forkCount>
               <skip>${linux.tests.none}</skip>
               <groups>linux</groups>
-              <rerunFailingTestsCount>0</rerunFailingTestsCount>
               <reportsDirectory>${project.build.directory}/surefire-reports/linux</reportsDirectory>
             </configuration>
           </execution>
@@ -91,6 +90,8 @@
               <skip>${linux.tests.none}</skip>
               <forkCount>1</forkCount>
               <groups>linux-portable</groups>
+              <!-- The summary accepts a retry only after a known stall of the emulator. -->
+              <rerunFailingTestsCount>1</rerunFailingTestsCount>
               <reportsDirectory>${project.build.directory}/surefire-reports/linux-portable</reportsDirectory>
             </configuration>
           </execution>

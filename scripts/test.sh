@@ -2,6 +2,7 @@
 
 modules="hypervisor-native cluster chunk-actor vm-actor migration scheduler ops chaos-tests"
 readonly LINUX_CLAIM="$root/target/linux-portable.started"
+readonly STAGES="$root/target/stages.txt"
 
 run_tests() { # test or soak, arguments
   local only="" soak="" maven=(-B)
@@ -29,20 +30,22 @@ run_tests() { # test or soak, arguments
   done
   preflight test
   [ "$only" != lint ] || exec "$root/scripts/lint.sh"
+  mkdir -p "$root/target"
+  rm -f "$STAGES"
   stage "building"
-  build build_tests
+  timed "build" build build_tests
   place_vmm_tests
   rm -rf "$root"/*/target/surefire-reports
   local status=0
   if [ -n "$soak" ]; then
-    maven+=('-DexcludedGroups=!soak')
+    maven+=('-DexcludedGroups=!soak' -Dmaven.test.failure.ignore=true)
   elif [[ $only == *Test* || -n ${STARDUST_LINUX_CASES:-} ]]; then
     maven+=(-DexcludedGroups=nothing) # A test that is selected by name runs with its soak cases.
   fi
   if [ -z "$only" ]; then
     test_all || status=1
   else
-    test_part "$only" || status=1
+    timed "tests" test_part "$only" || status=1
   fi
   stage "finished after $((SECONDS / 60)) min $((SECONDS % 60)) s"
   java_tool dev.stardust.chaos.report.TestRun "$root" "$in_labs" ${only:+part} ${soak:+part} || status=1
@@ -53,28 +56,27 @@ run_tests() { # test or soak, arguments
 test_all() {
   local status=0 lane lint="" log="$root/target/linux-tests.log" lint_log="$root/target/lint.log"
   maven+=(-Dmaven.test.failure.ignore=true -Dalone.tests.none=true)
-  mkdir -p "$root/target"
   rm -rf "$LINUX_CLAIM"
   stage "a second lane of tests starts; its output is in ${log#"$root"/}"
   test_beside >"$log" 2>&1 &
   lane=$!
   if [ -z "$soak" ]; then
     maven+=(-Dsurefire.timeout=1800) # A test that hangs fails the run instead of blocking it.
-    when_idle "$root/scripts/lint.sh" >"$lint_log" 2>&1 &
+    timed "lint, in idle CPU time" when_idle "$root/scripts/lint.sh" >"$lint_log" 2>&1 &
     lint=$!
   fi
   [ "$vmm_place" != lab ] || maven+=(-Dvmm.tests.none=true)
-  test_part unit || status=1
+  timed "modules" test_part unit || status=1
   test_linux_guests_once || status=1
   stage "waiting for the second lane"
   wait "$lane" || status=1
   grep -E '^stardust: |Tests run:|ERROR|FAIL|Flake' "$log" || true
   # Not beside the Linux guests: with so many nodes and guests at once, all of them approach their timeouts.
   maven+=(-Dlinux.tests.none=true)
-  test_part chaos || status=1
+  timed "nodes, clusters and commands" test_part chaos || status=1
   # These kill hosts and wait for the cluster to recover, which other clusters would delay.
   maven+=(-Dordinary.tests.none=true -Dalone.tests.none=false)
-  test_part chaos || status=1
+  timed "tests that run alone" test_part chaos || status=1
   if [ -n "$lint" ]; then
     stage "waiting for the lint"
     wait "$lint" || status=1
@@ -83,10 +85,10 @@ test_all() {
   return "$status"
 }
 
-# Replaces this subshell with a command that gets only idle CPU time. Linux shares the CPUs by session before it looks
+# Runs a command that gets only idle CPU time. Linux shares the CPUs by session before it looks
 # at a process's niceness, so the command needs a session of its own with the lowest weight.
 when_idle() { # command...
-  exec setsid --wait nice -n 19 sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec "$@"' sh "$@"
+  setsid --wait nice -n 19 sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec "$@"' sh "$@"
 }
 
 # The second lane, in a subshell: tests that may need a lab.
@@ -95,10 +97,11 @@ test_beside() {
   maven+=(-DtempDir=surefire-beside -Dordinary.tests.none=true -Dmaven.compiler.useIncrementalCompilation=false)
   if [ "$vmm_place" = lab ]; then
     # Each module costs a lab, and the last two have only long tests of the VMM.
-    (cd "$root" && mvn "${maven[@]}" -pl "hypervisor-native,vm-actor${soak:+,migration,ops}" -am test) || status=1
+    timed "the VMM in lab machines" mvn -f "$root/pom.xml" "${maven[@]}" \
+      -pl "hypervisor-native,vm-actor${soak:+,migration,ops}" -am test || status=1
   fi
   maven+=(-Dvmm.tests.none=true)
-  test_part linux || status=1
+  timed "Linux on the VMM" test_part linux || status=1
   test_linux_guests_once || status=1
   return "$status"
 }
@@ -106,7 +109,7 @@ test_beside() {
 # Runs the tests with Linux guests in the lane that gets here first.
 test_linux_guests_once() {
   mkdir "$LINUX_CLAIM" 2>/dev/null || return 0
-  test_part linux-portable
+  timed "commands with Linux guests" test_part linux-portable
 }
 
 # Some sandboxes bind-mount only /dev/ptmx, and the kernel then cannot find the devpts directory next to it.
@@ -178,6 +181,16 @@ stage() {
   available=$(awk '/^MemAvailable:/{print int($2 / 1024)}' /proc/meminfo)
   read -r load _ </proc/loadavg
   printf 'stardust: %s: %s; %s MiB of memory available, load %s\n' "$(date +%H:%M:%S)" "$1" "$available" "$load"
+}
+
+# Runs a stage, and records its time for the summary. Call it as a condition to record a failed stage too.
+timed() { # name, command...
+  local name=$1 start=$SECONDS status
+  shift
+  "$@"
+  status=$?
+  echo "$((SECONDS - start)) $name" >>"$STAGES"
+  return "$status"
 }
 
 # Passes Maven's output through and announces each stage.

@@ -2,7 +2,6 @@ package dev.stardust.chaos;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -20,12 +19,5 @@ class ChaosTest {
     @Timeout(600)
     void vmsRecoverFromTwoFaultsAndNeverRunTwice() {
         assertEquals(0, Tools.run("chaos", "--faults", "host-frozen,deafened", "--seed", "24"));
-    }
-
-    @Test
-    @Tag("soak")
-    @Timeout(value = 6, unit = TimeUnit.HOURS)
-    void vmsRecoverFromTwoHundredFaultsAndNeverRunTwice() {
-        assertEquals(0, Tools.run("chaos", "--rounds", "200"));
     }
 }

@@ -4,6 +4,7 @@ import dev.stardust.chaos.External;
 import dev.stardust.chaos.ToolException;
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -162,7 +163,7 @@ public final class LabHost implements AutoCloseable {
      * Runs a shell script in the lab and returns its output. Processes that it starts in the background keep running.
      *
      * @throws ToolException if the script fails
-     * @throws IOException if the lab does not respond
+     * @throws InterruptedIOException if the lab does not respond in time
      */
     public synchronized String shell(String script) throws IOException {
         String job = "job-" + ++jobs;
@@ -186,7 +187,8 @@ public final class LabHost implements AutoCloseable {
         try {
             String reply = replies.poll(limit.toMillis(), TimeUnit.MILLISECONDS);
             if (reply == null) {
-                throw new IOException("the lab machine did not " + what + " within " + limit.toSeconds() + " s");
+                throw new InterruptedIOException(
+                        "the lab machine did not " + what + " within " + limit.toSeconds() + " s");
             }
             if (reply.equals(EXITED)) {
                 throw new IOException("the lab machine exited before it could " + what);

@@ -83,8 +83,8 @@ final class LinuxRun implements AutoCloseable {
                         : inLab && (v.isStuck() || (severalCpus && v.hasGuestCrashed())))
                 .toList();
         if (!ofLab.isEmpty()) {
-            ofLab.forEach(
-                    v -> System.out.println("LinuxRun: retrying " + v.name() + " in a new lab machine: " + v.detail()));
+            ofLab.forEach(v -> System.out.println(
+                    "stardust: retried after a stall of the emulator: " + v.name() + ": " + v.detail()));
             verdicts.removeAll(ofLab);
             List<LinuxCase> again =
                     ofLab.stream().map(v -> LinuxCases.named(v.name())).toList();

@@ -1,42 +1,47 @@
 package dev.stardust.chaos.report;
 
+import dev.stardust.chaos.report.SurefireReport.Outcome;
+import dev.stardust.chaos.report.SurefireReport.TestCase;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.PrintStream;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import javax.xml.stream.XMLInputFactory;
-import javax.xml.stream.XMLStreamConstants;
-import javax.xml.stream.XMLStreamException;
-import javax.xml.stream.XMLStreamReader;
 
 /**
- * Summarizes a test run from Surefire's reports: how many tests ran on the host and in lab machines, which failed, and
- * which classes did not run. It lists all tests in {@code target/tests.txt}, which is identical on every host.
+ * Summarizes a test run from Surefire's reports: where the time went, how many tests ran on the host and in lab
+ * machines, which failed, and which did not run. It lists all tests in {@code target/tests.txt}, which is identical on
+ * every host.
  */
 public final class TestRun {
-    private static final int MOST_OF_A_MESSAGE = 300;
+    /** Starts the reason of a test that needs something that this host lacks. Any other skip fails the run. */
+    public static final String NOT_RUN_HERE = "not run here: ";
+
+    private static final Pattern HOST_LACKS = Pattern.compile(NOT_RUN_HERE + "(\\S.*)");
+    private static final int MAX_MESSAGE_LENGTH = 300;
+    private static final int SLOWEST_CLASSES = 15;
 
     private final Map<String, Integer> tests = new TreeMap<>();
     private final Map<String, Integer> places = new TreeMap<>();
+    private final Map<String, Double> classSeconds = new TreeMap<>();
     private final Set<String> classes = new TreeSet<>();
     private final List<String> skipped = new ArrayList<>();
+    private final List<String> notRunHere = new ArrayList<>();
+    private final List<String> stalled = new ArrayList<>();
     private final List<String> failed = new ArrayList<>();
-
-    /** Tests that failed at first and passed on retry. */
-    private final List<String> again = new ArrayList<>();
-
     private int passed;
-    private String current = "";
 
     private TestRun() {}
 
@@ -46,7 +51,7 @@ public final class TestRun {
         for (Path report : found(project, "target/surefire-reports", "TEST-.*\\.xml")) {
             String folder = report.getParent().getFileName().toString();
             String place = inLabs.contains(folder) ? "in lab machines" : "on this host";
-            run.add(report, place);
+            run.add(SurefireReport.read(report), place);
         }
         return run;
     }
@@ -73,65 +78,51 @@ public final class TestRun {
         }
     }
 
-    private void add(Path report, String place) throws IOException {
-        XMLInputFactory factory = XMLInputFactory.newInstance();
-        factory.setProperty(XMLInputFactory.SUPPORT_DTD, false);
-        try (InputStream in = Files.newInputStream(report)) {
-            XMLStreamReader xml = factory.createXMLStreamReader(in);
-            String bad = null;
-            boolean left = false;
-            while (xml.hasNext()) {
-                int event = xml.next();
-                if (event == XMLStreamConstants.START_ELEMENT) {
-                    switch (xml.getLocalName()) {
-                        case "testcase" -> {
-                            current =
-                                    name(xml.getAttributeValue(null, "classname"), xml.getAttributeValue(null, "name"));
-                            bad = null;
-                            left = false;
-                        }
-                        case "flakyFailure", "flakyError" ->
-                            again.add(current + ": " + line(xml.getAttributeValue(null, "message")));
-                        case "failure", "error" -> bad = line(xml.getAttributeValue(null, "message"));
-                        case "skipped" -> left = true;
-                        default -> {
-                            // Output and properties.
-                        }
-                    }
-                } else if (event == XMLStreamConstants.END_ELEMENT
-                        && xml.getLocalName().equals("testcase")) {
-                    count(place, bad, left);
-                }
+    private void add(SurefireReport report, String place) {
+        classSeconds.merge(shortName(report.type()), report.seconds(), Double::sum);
+        for (TestCase test : report.cases()) {
+            classes.add(test.type().replaceFirst("\\$.*", ""));
+            // Arguments and invocation numbers vary between runs.
+            String name = shortName(test.type()) + " " + test.method().replaceFirst("[({\\[].*", "");
+            tests.merge(name, 1, Integer::sum);
+            if (test.outcome() != Outcome.SKIPPED) {
+                places.merge(place, 1, Integer::sum);
             }
-        } catch (XMLStreamException e) {
-            throw new IOException(report + " is damaged: " + e.getMessage(), e);
+            switch (test.outcome()) {
+                case PASSED -> passed++;
+                case PASSED_ON_RETRY -> addRetried(name, test);
+                case FAILED -> failed.add(test.message().isBlank() ? name : name + ": " + line(test.message()));
+                case SKIPPED -> addSkipped(name, test);
+            }
         }
     }
 
-    /** The test's name without arguments and invocation numbers, which vary between runs. */
-    private String name(String type, String method) {
-        classes.add(type.replaceFirst("\\$.*", ""));
-        return type.replaceFirst("^dev\\.stardust\\.", "") + " " + method.replaceFirst("[({\\[].*", "");
+    private void addRetried(String name, TestCase test) {
+        Optional<String> stall = EmulatorStall.shownBy(test.message() + "\n" + test.details());
+        if (stall.isPresent()) {
+            stalled.add(name + ": " + stall.get());
+            passed++;
+        } else {
+            failed.add(name + " passed only on retry: " + line(test.message()));
+        }
+    }
+
+    private void addSkipped(String name, TestCase test) {
+        Matcher reason = HOST_LACKS.matcher(test.message() + "\n" + test.details());
+        if (reason.find()) {
+            notRunHere.add(name + ": " + line(reason.group(1)));
+        } else {
+            skipped.add(name);
+        }
+    }
+
+    private static String shortName(String type) {
+        return type.replaceFirst("^dev\\.stardust\\.", "");
     }
 
     private static String line(String message) {
-        String text = message == null ? "" : message.strip().replaceAll("\\s+", " ");
-        return text.length() > MOST_OF_A_MESSAGE ? text.substring(0, MOST_OF_A_MESSAGE) + "..." : text;
-    }
-
-    /** Counts one test. {@code bad} is its failure message, or null, and {@code left} is true if it was skipped. */
-    private void count(String place, String bad, boolean left) {
-        if (left) {
-            skipped.add(current);
-            return;
-        }
-        tests.merge(current, 1, Integer::sum);
-        places.merge(place, 1, Integer::sum);
-        if (bad != null) {
-            failed.add(bad.isEmpty() ? current : current + ": " + bad);
-        } else {
-            passed++;
-        }
+        String text = message.strip().replaceAll("\\s+", " ");
+        return text.length() > MAX_MESSAGE_LENGTH ? text.substring(0, MAX_MESSAGE_LENGTH) + "..." : text;
     }
 
     /** Test classes that were built and are in no report. */
@@ -162,19 +153,42 @@ public final class TestRun {
         }
     }
 
+    /** Prints the stages that {@code scripts/test.sh} has recorded, as lines of seconds and a name, and the slowest classes. */
+    private void printTimes(Path project, PrintStream out) throws IOException {
+        Path stages = project.resolve("target/stages.txt");
+        if (Files.exists(stages)) {
+            out.println("stardust: time of each stage (some run in parallel):");
+            for (String line : Files.readAllLines(stages)) {
+                String[] fields = line.split(" ", 2);
+                printTime(out, Long.parseLong(fields[0]), fields[1]);
+            }
+        }
+        out.println("stardust: slowest classes:");
+        classSeconds.entrySet().stream()
+                .sorted(Map.Entry.<String, Double>comparingByValue().reversed())
+                .limit(SLOWEST_CLASSES)
+                .forEach(type -> printTime(out, Math.round(type.getValue()), type.getKey()));
+    }
+
+    private static void printTime(PrintStream out, long seconds, String name) {
+        out.printf(Locale.ROOT, "  %3d:%02d  %s%n", seconds / 60, seconds % 60, name);
+    }
+
     private void printSummary(PrintStream out) {
         out.println("stardust: tests that ran "
                 + places.entrySet().stream()
                         .map(place -> place.getKey() + ": " + place.getValue())
                         .collect(Collectors.joining(", ")));
         skipped.forEach(test -> out.println("stardust: skipped: " + test));
-        again.forEach(test -> out.println("stardust: passed only on retry: " + test));
+        notRunHere.forEach(test -> out.println("stardust: " + NOT_RUN_HERE + test));
+        stalled.forEach(test -> out.println("stardust: retried after a stall of the emulator: " + test));
         failed.forEach(test -> out.println("stardust: failed: " + test));
     }
 
     /** Prints the summary. Returns 0 if all expected tests ran and passed. */
     static int judge(Path project, List<String> inLabs, boolean whole, PrintStream out) throws IOException {
         TestRun run = read(project, inLabs);
+        run.printTimes(project, out);
         run.printSummary(out);
         List<String> missing = whole ? run.classesNotRun(project) : List.of();
         missing.forEach(name -> out.println("stardust: test class did not run: " + name));
@@ -187,8 +201,9 @@ public final class TestRun {
                             .toList());
             out.println("stardust: all tests are listed in target/tests.txt");
         }
-        out.println(run.passed + " passed, " + run.failed.size() + " failed");
-        return run.failed.isEmpty() && missing.isEmpty() && run.skipped.isEmpty() && run.passed > 0 ? 0 : 1;
+        out.println(run.passed + " passed, " + run.failed.size() + " failed"
+                + (run.notRunHere.isEmpty() ? "" : ", " + run.notRunHere.size() + " not run here"));
+        return run.failed.isEmpty() && missing.isEmpty() && run.skipped.isEmpty() && !run.tests.isEmpty() ? 0 : 1;
     }
 
     /**

@@ -22,6 +22,21 @@ import java.util.zip.ZipFile;
 
 /** Checks that Java programs which were compiled against an older version work with the current one. */
 final class JavaCompatibility {
+    /** The packages and types that docs/reference/java-api.md lists as supported. */
+    static final List<String> SUPPORTED_API = Stream.of(
+                    "client",
+                    "resource",
+                    "node.EmbeddedNode",
+                    "api.NodeOperations",
+                    "api.BootRequest",
+                    "api.ConsoleInput",
+                    "api.ImageRequest",
+                    "api.KernelRequest",
+                    "api.VolumeRequest",
+                    "api.Job")
+            .map(name -> "dev.stardust.ops." + name)
+            .toList();
+
     private static final String JAPICMP_POM =
             """
             <project>
@@ -55,8 +70,12 @@ final class JavaCompatibility {
         this.folder = folder;
     }
 
-    /** Fails with japicmp's report if a public or protected type or member of the older jars is gone or incompatible. */
-    void compareJars(Version older) throws IOException {
+    /**
+     * Fails with japicmp's report if a public or protected type or member of the older jars is gone or incompatible.
+     *
+     * @param included the packages and types to compare, or none to compare all
+     */
+    void compareJars(Version older, List<String> included) throws IOException {
         List<String> oldJars = moduleJars(older);
         require(!oldJars.isEmpty(), "found no module jars on the class path of " + older.home());
         List<URL> urls = new ArrayList<>();
@@ -66,7 +85,7 @@ final class JavaCompatibility {
         try (URLClassLoader loader =
                 new URLClassLoader(urls.toArray(URL[]::new), ClassLoader.getPlatformClassLoader())) {
             try {
-                External.run(LIMIT_S, japicmp(older, hiddenTypes(oldJars, loader)));
+                External.run(LIMIT_S, japicmp(older, included, hiddenTypes(oldJars, loader)));
             } catch (ToolException e) {
                 if (!reportsOnlyHiddenSupertypes(e.getMessage(), loader)) {
                     throw e;
@@ -77,8 +96,8 @@ final class JavaCompatibility {
         }
     }
 
-    private List<String> japicmp(Version older, List<String> excluded) throws IOException {
-        return List.of(
+    private List<String> japicmp(Version older, List<String> included, List<String> excluded) throws IOException {
+        List<String> command = new ArrayList<>(List.of(
                 jdkTool("java"),
                 "-cp",
                 fetchJapicmp(),
@@ -95,7 +114,11 @@ final class JavaCompatibility {
                 String.join(";", excluded),
                 "--ignore-missing-classes",
                 "--only-incompatible",
-                "--error-on-binary-incompatibility");
+                "--error-on-binary-incompatibility"));
+        if (!included.isEmpty()) {
+            command.addAll(List.of("--include", String.join(";", included)));
+        }
+        return command;
     }
 
     /**

@@ -7,6 +7,7 @@ import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.soak.KvmSteps.Step;
 import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
@@ -28,7 +29,7 @@ import picocli.CommandLine.Option;
         footer = "  ./stardust soak kvm --steps restore,clone",
         description = "Run Linux guests on Stardust's own VMM in a lab machine, through real nodes and the CLI.")
 final class KvmCommand implements Callable<Integer> {
-    /** The lab's emulated CPU breaks a guest now and then, so a step that fails is tried again in a new lab. */
+    /** A step that fails because the lab has stalled is tried again in a new lab. Any other failure is final. */
     private static final int TRIES = 2;
 
     private static final String START = "start";
@@ -74,6 +75,12 @@ final class KvmCommand implements Callable<Integer> {
         return failedTries.getOrDefault(step, 0) >= TRIES;
     }
 
+    /** A guest that receives an interrupt twice nearly stops the lab's clock, so that nothing in the lab responds. */
+    private static boolean isStall(Throwable failure) {
+        return failure instanceof InterruptedIOException
+                || (failure instanceof ToolException e && e.exitCode() == ToolException.TIMEOUT);
+    }
+
     private static Step named(String name) {
         return KvmSteps.ALL.stream()
                 .filter(step -> step.name().equals(name))
@@ -110,7 +117,7 @@ final class KvmCommand implements Callable<Integer> {
             passed = true;
         } catch (ToolException | IOException | AssertionError e) {
             System.out.println("    " + e.getMessage());
-            failedTries.merge(step.name(), 1, Integer::sum);
+            failedTries.merge(step.name(), isStall(e) ? 1 : TRIES, Integer::sum);
             problems.add(step.name() + " failed in lab " + lab + ": " + e.getMessage());
             Files.writeString(logs.resolve(lab + "-" + step.name() + ".log"), cluster.logs());
         }

@@ -12,6 +12,7 @@ public final class Soaks {
     /** Returns the commands by name. */
     public static Map<String, Callable<Integer>> all() {
         Map<String, Callable<Integer>> all = new TreeMap<>();
+        all.put("all", new AllCommand());
         all.put("hostile", new HostileCommand());
         all.put("kills", new KillsCommand());
         all.put("kvm", new KvmCommand());

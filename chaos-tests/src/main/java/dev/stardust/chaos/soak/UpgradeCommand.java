@@ -4,6 +4,7 @@ import static dev.stardust.chaos.ToolException.require;
 
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.linux.DaxImage;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
@@ -37,19 +38,21 @@ final class UpgradeCommand implements Callable<Integer> {
     private static final int START_MS = 180_000;
     private static final int BEAT_MS = 30_000;
     private static final String LINUX = "linux";
-    private static final List<String> COMMITS = List.of(Version.FIRST, Version.PREVIOUS);
+    private static final String SLEEPER = "sleeper";
+    private static final String LAYERED = "layered";
+    private static final List<String> COMMITS = Version.RELEASED;
 
     @Option(
             names = "--from",
             paramLabel = "FOLDER",
-            description = "Use this built checkout of commit " + Version.FIRST + " or " + Version.PREVIOUS
-                    + "; may be repeated. A commit without one is built, which takes minutes.")
+            description = "Use this built checkout of commit " + Version.FIRST + ", " + Version.PREVIOUS + " or "
+                    + Version.LATEST + "; may be repeated. A commit without one is built, which takes minutes.")
     private List<Path> from = new ArrayList<>();
 
     @Option(
             names = "--only",
             paramLabel = "COMMIT",
-            description = "Upgrade from this commit only (default: from both).")
+            description = "Upgrade from this commit only (default: from each released commit).")
     private String only;
 
     private final Map<String, Version> versions = new HashMap<>();
@@ -114,7 +117,8 @@ final class UpgradeCommand implements Callable<Integer> {
                 });
             } else {
                 step("japicmp finds no incompatible change", () -> {
-                    java.compareJars(older);
+                    java.compareJars(
+                            older, commit.equals(Version.LATEST) ? JavaCompatibility.SUPPORTED_API : List.of());
                     return null;
                 });
             }
@@ -144,6 +148,9 @@ final class UpgradeCommand implements Callable<Integer> {
                 "busybox",
                 "sleep",
                 "1000000");
+        if (commit.equals(Version.LATEST)) {
+            leaveIdleVms(first);
+        }
         runGuest(first, "one", first);
         runGuest(first, "two", second);
 
@@ -165,6 +172,37 @@ final class UpgradeCommand implements Callable<Integer> {
             require(uptimeS(firstNow) > uptimeS, "the Linux guest did not keep running after the snapshot");
             return firstNow;
         });
+        if (commit.equals(Version.LATEST)) {
+            step("a sleeping VM wakes, and a stopped layered VM starts", () -> resumeIdleVms(firstNow));
+        }
+    }
+
+    /** Leaves a sleeping VM with a file in its memory, and a stopped VM that has changed a file of its layers. */
+    private void leaveIdleVms(Member asked) throws IOException {
+        run(
+                asked,
+                "image",
+                "import",
+                "--name",
+                LAYERED,
+                DaxImage.write(cluster.folder(), 1).toString());
+        for (String vm : List.of(SLEEPER, LAYERED)) {
+            run(asked, "run", "-d", "--name", vm, "--memory", "128MiB", "--host", asked.name(), LAYERED);
+        }
+        run(asked, "exec", SLEEPER, "sh", "-c", "echo resumed >/dev/mark");
+        run(asked, "sleep", SLEEPER);
+        run(asked, "exec", LAYERED, "sh", "-c", "echo changed >/srv/sum && ln /srv/sum /srv/link && sync");
+        run(asked, "stop", LAYERED);
+    }
+
+    private Member resumeIdleVms(Member asked) {
+        run(asked, "wake", SLEEPER);
+        String mark = run(asked, "exec", SLEEPER, "cat", "/dev/mark");
+        require(mark.equals("resumed\n"), "the sleeping VM lost its memory: " + mark);
+        run(asked, "start", LAYERED);
+        String linked = run(asked, "exec", LAYERED, "sh", "-c", "echo again >>/srv/sum && cat /srv/link");
+        require(linked.equals("changed\nagain\n"), "the layered VM lost a change or a hard link: " + linked);
+        return asked;
     }
 
     private Member start(String name, int portBase, Version version) throws IOException {

@@ -18,8 +18,14 @@ public record Version(Path home, String classPath) {
     /** The oldest commit that must stay compatible. */
     public static final String FIRST = "3ffc889";
 
-    /** The newest such commit. Its public Java API is kept. */
+    /** The commit whose public Java types are all kept. */
     public static final String PREVIOUS = "99c1a1f";
+
+    /** The newest released commit. Its supported Java API is kept. */
+    static final String LATEST = "cab40dc";
+
+    /** The released commits, from which a cluster can be upgraded. */
+    static final List<String> RELEASED = List.of(FIRST, PREVIOUS, LATEST);
 
     private static final int GIT_S = 120;
     private static final int BUILD_S = 3_600;

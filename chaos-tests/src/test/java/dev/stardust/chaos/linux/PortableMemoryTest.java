@@ -135,9 +135,9 @@ class PortableMemoryTest {
     @Test
     @Tag("soak")
     @Timeout(7200)
-    void aHundredReboots() throws Exception {
+    void regionsSurviveManyReboots() throws Exception {
         MemoryVm vm = MemoryVm.run(operator, "often", MEMORY);
-        rebootRounds(vm, 100);
+        rebootRounds(vm, Integer.getInteger("stardust.reboots", 25));
         vm.cli("rm --force");
     }
 

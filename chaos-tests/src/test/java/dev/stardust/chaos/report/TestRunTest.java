@@ -71,11 +71,52 @@ class TestRunTest {
     }
 
     @Test
-    void testThatPassedOnlyOnRetryIsNamed() throws IOException {
-        report(
-                "TEST-late.xml",
-                "<testcase name=\"b\" classname=\"dev.stardust.a.GoodTest\"><flakyFailure message=\"late\"/></testcase>");
-        assertEquals(0, judge(false, "passed only on retry: a.GoodTest b: late", "3 passed, 0 failed"));
+    void passOnRetryFailsTheRunUnlessTheEmulatorStalled() throws IOException {
+        String retried =
+                """
+                <testcase name="b" classname="dev.stardust.a.GoodTest">
+                  <flakyFailure message="timed out"><stackTrace>at b</stackTrace><system-out><![CDATA[%s]]></system-out></flakyFailure>
+                  <system-out>%s</system-out>
+                </testcase>
+                """;
+        String lockup = "[   52.1] watchdog: BUG: soft lockup - CPU#0 stuck for 23s!";
+        report("TEST-late.xml", retried.formatted("booting", lockup));
+        assertEquals(1, judge(false, "failed: a.GoodTest b passed only on retry: timed out", "2 passed, 1 failed"));
+        report("TEST-late.xml", retried.formatted(lockup, "booting"));
+        assertEquals(
+                0,
+                judge(false, "stall of the emulator: a.GoodTest b: an emulated CPU locked up", "3 passed, 0 failed"));
+    }
+
+    @Test
+    void testThatTheHostCannotRunIsCountedApartWithItsReason() throws IOException {
+        String aborted = "<testcase name=\"b\" classname=\"dev.stardust.a.GoodTest\"><skipped type=\"Aborted\">"
+                + "Assumption failed: %s\n at b</skipped></testcase>";
+        report("TEST-host.xml", aborted.formatted("not run here: containers need root"));
+        assertEquals(
+                0,
+                judge(
+                        false,
+                        "not run here: a.GoodTest b: containers need root\n",
+                        "2 passed, 0 failed, 1 not run here"));
+        report("TEST-host.xml", aborted.formatted("not run here: "));
+        assertEquals(1, judge(false, "skipped: a.GoodTest b"));
+    }
+
+    @Test
+    void summaryShowsTheStagesAndTheSlowestClassesFirst() throws IOException {
+        Files.writeString(
+                Files.createDirectories(project.resolve("target")).resolve("stages.txt"),
+                "65 build\n600 tests of modules\n");
+        Path reports = project.resolve("m/target/surefire-reports");
+        Files.writeString(reports.resolve("TEST-a.xml"), "<testsuite name=\"dev.stardust.a.ATest\" time=\"7.4\"/>");
+        Files.writeString(reports.resolve("TEST-z.xml"), "<testsuite name=\"dev.stardust.a.ZTest\" time=\"1,204.2\"/>");
+        assertEquals(
+                0,
+                judge(
+                        false,
+                        "    1:05  build\n   10:00  tests of modules\n",
+                        "classes:\n   20:04  a.ZTest\n    0:07  a.ATest\n"));
     }
 
     @Test

@@ -1,0 +1,132 @@
+package dev.stardust.chaos.soak;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+
+/** Divides all long tests into parts that are each meant to take less than 30 minutes on a slow machine with two cores. */
+final class SoakParts {
+    private static final String TEST_SOURCES = "src/test/java/dev/stardust";
+
+    /**
+     * The parts that run tests with the tag {@code soak}. A class belongs to the first part whose pattern matches its
+     * name below {@code dev.stardust}. The last pattern takes all other classes, so that none can be left out.
+     */
+    private static final List<TestGroup> TEST_GROUPS = List.of(
+            new TestGroup("cluster", "(cluster|chunk)\\..*"),
+            new TestGroup("vmm", "hypervisor\\..*"),
+            new TestGroup("workers", "vm\\..*"),
+            new TestGroup("node", "(migration|scheduler|ops)\\..*"),
+            new TestGroup("lab", "chaos\\.lab\\..*"),
+            new TestGroup("demo", "chaos\\.Demo.*"),
+            new TestGroup("hosts", "chaos\\.(Chaos|FiveHosts|HostRemoval|MigrationKill|SecureCluster|Up)Test"),
+            new TestGroup("buckets", "chaos\\.s3\\..*"),
+            new TestGroup("storage", "chaos\\.(store|tier|web|simulation)\\..*"),
+            linux("systems", "Systems"),
+            linux("images", "(Ordinary|Published|Remote|Portable(Layers|Base)|Layer|Kernel).*"),
+            linux("containers", "Container.*"),
+            linux("encryption", "Encrypt.*|DiskFull"),
+            linux("secure-boot", "SecureBoot"),
+            linux("memory", "PortableMemory.*"),
+            linux("memory-faults", "MemoryFault|PersistentGuest|PortablePersistent.*|PortableMove"),
+            linux("hotplug", "Portable(Hotplug|LiveDeploy)"),
+            linux("guests", "Guest.*|Qemu.*|QuickBoot"),
+            linux("snapshots", "Portable(Snapshot|Bundle)|LazyStart"),
+            linux("state", "Portable(State|Gc|Balloon)"),
+            linux("density", "Portable(Dax|Sharing|Ksm|Pressure)"),
+            linux("sleep", "Portable(Sleep|Upkeep|Fault)"),
+            linux("disks", "Portable(Dedup|Volume|Folder)"),
+            linux("commands", "Everyday.*|Launcher|Readme|PortableApi"),
+            linux("linux", ".*"),
+            new TestGroup("other", ".*"));
+
+    /** The steps of {@code soak kvm} that share a lab. Each other step is a part of its own. */
+    private static final List<List<String>> SHORT_KVM_STEPS =
+            List.of(List.of("volume", "port", "folder"), List.of("restore", "clone"), List.of("balloon", "sleep"));
+
+    private record TestGroup(String name, String pattern) {}
+
+    private SoakParts() {}
+
+    private static TestGroup linux(String name, String classes) {
+        return new TestGroup(name, "chaos\\.linux\\.(" + classes + ")Test");
+    }
+
+    /** Returns the parts for the project in this directory. */
+    static List<SoakPart> of(Path home) throws IOException {
+        List<SoakPart> parts = new ArrayList<>(List.of(
+                SoakPart.of("simulate", "simulate --seeds 1000"),
+                SoakPart.of("hostile", "soak hostile --steps 200000"),
+                SoakPart.of("store", "soak store --kills 50 --cuts 10 --flips 300"),
+                SoakPart.of("kills", "soak kills --times 2"),
+                SoakPart.of("leases", "soak leases --minutes 10"),
+                SoakPart.of("chaos", "chaos")));
+        parts.addAll(testParts(home));
+        parts.addAll(kvmParts());
+        Version.RELEASED.forEach(
+                commit -> parts.add(SoakPart.of("upgrade-" + commit, "soak upgrade --only " + commit)));
+        Stream.of("deb", "tar", "git")
+                .forEach(source -> parts.add(SoakPart.of("packages-" + source, "soak packages --only " + source)));
+        return parts;
+    }
+
+    private static List<SoakPart> kvmParts() {
+        return KvmSteps.ALL.stream()
+                .map(step -> SHORT_KVM_STEPS.stream()
+                        .filter(steps -> steps.contains(step.name()))
+                        .findFirst()
+                        .orElse(List.of(step.name())))
+                .distinct()
+                .map(steps -> SoakPart.of("kvm-" + steps.get(0), "soak kvm --steps " + String.join(",", steps)))
+                .toList();
+    }
+
+    private static List<SoakPart> testParts(Path home) throws IOException {
+        Map<String, List<String>> classes = new LinkedHashMap<>();
+        TEST_GROUPS.forEach(group -> classes.put(group.name(), new ArrayList<>()));
+        for (String type : soakClasses(home)) {
+            TestGroup group = TEST_GROUPS.stream()
+                    .filter(candidate -> type.matches(candidate.pattern()))
+                    .findFirst()
+                    .orElseThrow();
+            classes.get(group.name()).add("dev.stardust." + type);
+        }
+        return classes.entrySet().stream()
+                .filter(group -> !group.getValue().isEmpty())
+                .map(group -> SoakPart.of(
+                        "tests-" + group.getKey(), "soak tests --only " + String.join(",", group.getValue())))
+                .toList();
+    }
+
+    /** Returns the names, below {@code dev.stardust}, of the classes that have a JUnit or jqwik tag {@code soak}. */
+    private static List<String> soakClasses(Path home) throws IOException {
+        TreeSet<String> found = new TreeSet<>();
+        List<Path> roots;
+        try (Stream<Path> modules = Files.list(home)) {
+            roots = modules.map(module -> module.resolve(TEST_SOURCES))
+                    .filter(Files::isDirectory)
+                    .toList();
+        }
+        for (Path root : roots) {
+            try (Stream<Path> files = Files.walk(root)) {
+                for (Path file : files.filter(path -> path.toString().endsWith("Test.java"))
+                        .toList()) {
+                    if (Files.readAllLines(file).stream()
+                            .anyMatch(line -> line.matches(" *@[\\w.]*Tag\\(\"soak\"\\).*"))) {
+                        found.add(root.relativize(file)
+                                .toString()
+                                .replace(".java", "")
+                                .replace('/', '.'));
+                    }
+                }
+            }
+        }
+        return List.copyOf(found);
+    }
+}

@@ -1,0 +1,188 @@
+package dev.stardust.chaos.soak;
+
+import dev.stardust.chaos.External;
+import dev.stardust.chaos.Teardown;
+import dev.stardust.chaos.ToolException;
+import dev.stardust.chaos.report.MachineDescription;
+import dev.stardust.chaos.report.Report;
+import dev.stardust.chaos.report.ReportTable;
+import dev.stardust.chaos.report.TestRun;
+import dev.stardust.chaos.soak.SoakResults.Outcome;
+import dev.stardust.chaos.soak.SoakResults.Result;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
+
+/** Runs the parts of {@code soak all} in a git checkout, one at a time, and reports their results. */
+final class SoakRun {
+    private static final int GIT_S = 60;
+
+    /** The time that a stopped part gets to remove its nodes, namespaces and mounts. */
+    private static final Duration CLEANUP_LIMIT = Duration.ofSeconds(60);
+
+    private static final int CLEANUP_POLL_MS = 50;
+
+    /** Prints the commit. If the files differ from it, a plus sign and a hash of the differences follow. */
+    private static final String DESCRIBE =
+            """
+            cd "$1" && commit=$(git rev-parse --short=8 HEAD) || exit
+            printf %s "$commit"
+            [ -n "$(git status --porcelain)" ] || exit 0
+            printf +
+            { git diff --binary HEAD; git ls-files -oz --exclude-standard | xargs -0r sha256sum --; } | sha256sum | cut -c1-6
+            """;
+
+    private final Path home;
+    private final List<SoakPart> parts;
+    private final Duration limit;
+    private final PrintStream out;
+    private final SoakResults results;
+    private final String commit;
+
+    /** @param limit a part that takes longer is stopped, and has failed */
+    SoakRun(Path home, List<SoakPart> parts, Duration limit, PrintStream out) throws IOException {
+        this.home = home;
+        this.parts = parts;
+        this.limit = limit;
+        this.out = out;
+        commit = describe();
+        results = new SoakResults(home.resolve("target/reports/soak-all"));
+    }
+
+    private String describe() {
+        try {
+            return External.run(GIT_S, List.of("sh", "-c", DESCRIBE, "sh", home.toString()))
+                    .strip();
+        } catch (ToolException e) {
+            throw new ToolException(
+                    ToolException.REFUSED, "cannot find the commit of " + home + ": run 'soak all' in a git clone", e);
+        }
+    }
+
+    /** Returns the parts that have not passed on this commit. Parts that have already failed on it come last. */
+    List<SoakPart> pending() throws IOException {
+        List<SoakPart> untried = new ArrayList<>();
+        List<SoakPart> failed = new ArrayList<>();
+        for (SoakPart part : parts) {
+            Optional<Outcome> outcome = results.of(part)
+                    .filter(result -> result.commit().equals(commit))
+                    .map(Result::outcome);
+            if (outcome.orElse(Outcome.INTERRUPTED) == Outcome.INTERRUPTED) {
+                untried.add(part);
+            } else if (outcome.get() != Outcome.PASSED) {
+                failed.add(part);
+            }
+        }
+        return Stream.concat(untried.stream(), failed.stream()).toList();
+    }
+
+    /** Runs a part, records its result, and returns whether it passed. */
+    boolean run(SoakPart part) throws IOException, InterruptedException {
+        out.println(part.name() + ": running; the log is " + home.relativize(results.log(part)));
+        results.put(part, new Result(commit, Outcome.INTERRUPTED, 0));
+        long startNs = System.nanoTime();
+        Outcome outcome = execute(part);
+        long seconds = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - startNs);
+        ToolException.require(
+                describe().equals(commit),
+                "the checkout changed while " + part.name() + " ran, so its result belongs to no commit. Edit in"
+                        + " another clone, and run './stardust soak all' again.");
+        results.put(part, new Result(commit, outcome, seconds));
+        out.println(part.name() + ": " + outcome.label() + " after " + time(seconds));
+        return outcome == Outcome.PASSED;
+    }
+
+    private Outcome execute(SoakPart part) throws IOException, InterruptedException {
+        // In its own session, the part does not receive Ctrl-C, and cannot take that for a failure.
+        List<String> command = new ArrayList<>(
+                List.of("setsid", "--wait", home.resolve("stardust").toString()));
+        command.addAll(part.arguments());
+        try (Teardown teardown = new Teardown()) {
+            Process process = new ProcessBuilder(command)
+                    .directory(home.toFile())
+                    .redirectInput(Path.of("/dev/null").toFile())
+                    .redirectErrorStream(true)
+                    .redirectOutput(results.log(part).toFile())
+                    .start();
+            AtomicBoolean stopped = new AtomicBoolean();
+            teardown.add(() -> {
+                stopped.set(true);
+                stop(process);
+            });
+            if (!process.waitFor(limit.toMillis(), TimeUnit.MILLISECONDS)) {
+                return Outcome.TIMED_OUT;
+            }
+            if (stopped.get()) {
+                throw new ToolException(
+                        ToolException.INTERNAL,
+                        part.name() + " was interrupted: './stardust soak all' resumes with it");
+            }
+            return process.exitValue() == 0 ? Outcome.PASSED : Outcome.FAILED;
+        }
+    }
+
+    private static void stop(Process process) throws InterruptedException {
+        List<ProcessHandle> processes = Stream.concat(Stream.of(process.toHandle()), process.descendants())
+                .toList();
+        processes.forEach(ProcessHandle::destroy);
+        long endNs = System.nanoTime() + CLEANUP_LIMIT.toNanos();
+        // An orphan that has exited counts as alive until it is reaped, but it has no command any more.
+        while (System.nanoTime() - endNs < 0
+                && processes.stream().anyMatch(each -> each.info().command().isPresent())) {
+            Thread.sleep(CLEANUP_POLL_MS);
+        }
+        processes.forEach(ProcessHandle::destroyForcibly);
+    }
+
+    /** Prints and writes the report, and returns whether every part has passed on this commit. */
+    boolean report() throws IOException {
+        ReportTable table = new ReportTable("part", "commit", "result", "time");
+        List<String> open = new ArrayList<>();
+        List<String> notRunHere = new ArrayList<>();
+        for (SoakPart part : parts) {
+            Optional<Result> result = results.of(part);
+            result.ifPresentOrElse(
+                    last -> table.row(part.name(), last.commit(), last.outcome().label(), time(last.seconds())),
+                    () -> table.row(part.name(), "", "never run", ""));
+            if (result.filter(last -> last.passedOn(commit)).isEmpty()) {
+                open.add(part.name());
+            } else if (Files.exists(results.log(part))) {
+                notRunHere.addAll(testsNotRunHere(part));
+            }
+        }
+        Report report = new Report("soak-all", "All long tests", "./stardust soak all", out)
+                .add(MachineDescription.text())
+                .add(table);
+        if (!notRunHere.isEmpty()) {
+            report.add(String.join("\n", notRunHere));
+        }
+        report.add(
+                        open.isEmpty()
+                                ? "All " + parts.size() + " parts have passed on " + commit + "."
+                                : "Not passed on " + commit + ": " + String.join(", ", open))
+                .write(home);
+        return open.isEmpty();
+    }
+
+    private List<String> testsNotRunHere(SoakPart part) throws IOException {
+        try (Stream<String> lines = Files.lines(results.log(part), StandardCharsets.ISO_8859_1)) {
+            return lines.filter(line -> line.startsWith("stardust: " + TestRun.NOT_RUN_HERE))
+                    .map(line -> line.replaceFirst("stardust:", "- " + part.name() + ","))
+                    .toList();
+        }
+    }
+
+    private static String time(long seconds) {
+        return String.format(Locale.ROOT, "%d:%02d", seconds / 60, seconds % 60);
+    }
+}

@@ -1,0 +1,61 @@
+package dev.stardust.chaos.soak;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chaos.Cli;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.Callable;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import picocli.CommandLine;
+
+class SoakPartsTest {
+    private static List<String> selected(List<SoakPart> parts, String soak) {
+        return parts.stream()
+                .map(SoakPart::arguments)
+                .filter(arguments -> arguments.size() == 4 && arguments.get(1).equals(soak))
+                .flatMap(arguments -> Stream.of(arguments.get(3).split(",")))
+                .toList();
+    }
+
+    @Test
+    void everySoakHasAPartWithValidOptions() throws IOException {
+        List<SoakPart> parts = SoakParts.of(Cli.home());
+        Set<String> missing = new TreeSet<>(Soaks.all().keySet());
+        for (SoakPart part : parts) {
+            List<String> arguments = part.arguments();
+            if (arguments.get(0).equals("soak") && !arguments.get(1).equals("tests")) {
+                Callable<Integer> soak = Soaks.all().get(arguments.get(1));
+                new CommandLine(soak)
+                        .setCaseInsensitiveEnumValuesAllowed(true)
+                        .parseArgs(arguments.subList(2, arguments.size()).toArray(String[]::new));
+                missing.remove(arguments.get(1));
+            }
+        }
+        assertEquals(Set.of("all"), missing);
+        assertEquals(parts.size(), parts.stream().map(SoakPart::name).distinct().count());
+        assertEquals(
+                KvmSteps.ALL.stream().map(KvmSteps.Step::name).sorted().toList(),
+                selected(parts, "kvm").stream().sorted().toList());
+        assertTrue(selected(parts, "tests").contains("dev.stardust.chaos.linux.SystemsTest"));
+    }
+
+    @Test
+    void newTaggedClassesAreIncludedWhereverTheyAre(@TempDir Path home) throws IOException {
+        Path sources = Files.createDirectories(home.resolve("m/src/test/java/dev/stardust/novel"));
+        Files.writeString(sources.resolve("WholeTest.java"), "@Tag(\"soak\")\nclass WholeTest {}\n");
+        Files.writeString(
+                sources.resolve("PropertyTest.java"), "class PropertyTest {\n    @net.jqwik.api.Tag(\"soak\")\n}\n");
+        Files.writeString(sources.resolve("ShortTest.java"), "@Tag(\"kvm\")\nclass ShortTest {}\n");
+        assertEquals(
+                List.of("dev.stardust.novel.PropertyTest", "dev.stardust.novel.WholeTest"),
+                selected(SoakParts.of(home), "tests"));
+    }
+}
