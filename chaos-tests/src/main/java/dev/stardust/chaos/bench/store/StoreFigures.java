@@ -15,7 +15,7 @@ final class StoreFigures {
     private static final String BORG = "borg";
     private static final double MB = 1e6;
 
-    private final long logicalBytes;
+    private final long dataBytes;
     private final Map<String, List<Round>> rounds = new LinkedHashMap<>();
 
     /**
@@ -25,8 +25,8 @@ final class StoreFigures {
      */
     record Round(Timing ingest, long repositoryBytes, Timing restore) {}
 
-    StoreFigures(long logicalBytes) {
-        this.logicalBytes = logicalBytes;
+    StoreFigures(long dataBytes) {
+        this.dataBytes = dataBytes;
     }
 
     void add(String tool, Round round) {
@@ -36,11 +36,11 @@ final class StoreFigures {
     void addTo(Report report) {
         report.add(String.format(
                 Locale.ROOT,
-                "Four Debian images, %.0f MB in total, are ingested one by one into an empty repository,"
+                "Four Debian images, %.0f MB without their holes, are ingested one by one into an empty repository,"
                         + " then restored and compared bit for bit. The tools alternate, the images are in the page"
                         + " cache, and figures are medians of %d rounds. Times include process start-up, except for"
                         + " *resident*, which is a warm process like a node.",
-                logicalBytes / MB,
+                dataBytes / MB,
                 rounds.values().stream().mapToInt(List::size).max().orElse(0)));
         ReportTable table = new ReportTable(
                 "",
@@ -53,7 +53,7 @@ final class StoreFigures {
                 "restore all, s",
                 "of borg");
         for (String tool : rounds.keySet()) {
-            double rate = logicalBytes / MB / median(tool, r -> r.ingest().wallS());
+            double rate = dataBytes / MB / median(tool, r -> r.ingest().wallS());
             table.row(
                     tool,
                     number("%.0f", rate),

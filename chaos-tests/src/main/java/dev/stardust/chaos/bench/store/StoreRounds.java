@@ -24,7 +24,7 @@ final class StoreRounds {
     }
 
     StoreFigures run(List<StoreTool> tools, int rounds) throws IOException {
-        StoreFigures figures = new StoreFigures(logicalBytes());
+        StoreFigures figures = new StoreFigures(dataBytes());
         for (int round = 0; round <= rounds; round++) {
             for (StoreTool tool : tools) {
                 progress.printf("round %d of %d: %s%n", round, rounds, tool.name());
@@ -37,10 +37,11 @@ final class StoreRounds {
         return figures;
     }
 
-    private long logicalBytes() throws IOException {
+    /** Holes do not count, because a tool that skips them would get a rate at which it processes no data. */
+    private long dataBytes() throws IOException {
         long sum = 0;
         for (Path image : images) {
-            sum += Files.size(image);
+            sum += DiskUse.bytes(image);
         }
         return sum;
     }
