@@ -5,23 +5,28 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.s3.BucketHealth.Activity;
 import dev.stardust.chunk.store.ChunkSource;
 import java.io.IOException;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.LongSummaryStatistics;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
  * Creates, reads and deletes the backups in a repository. A backup's object is written after its chunks, so a backup
- * that is listed is complete. Methods block.
+ * that is listed is complete. Methods block. Not thread safe.
  *
  * <p>Internal: not part of the supported API.
  */
@@ -37,8 +42,17 @@ public final class BackupStore {
     /** A backup in a listing. Its name is its start time in UTC. */
     public record Listed(String name, String cluster, boolean encrypted) {}
 
-    /** The stored size of a backup's chunks, and the part of it that the bucket lacked. */
-    public record Written(long bytes, long uploadedBytes) {}
+    /**
+     * The result of an upload.
+     *
+     * @param bytes the stored size of the backup's chunks
+     * @param uploadedBytes the part of it that the bucket lacked
+     * @param warnings the damage that was found in the bucket, which other backups may suffer from
+     */
+    public record Written(long bytes, long uploadedBytes, List<String> warnings) {}
+
+    /** The stored size of a backup's chunks, and the number of them that the bucket lacks or has only damaged. */
+    public record Survey(long bytes, long lostChunks) {}
 
     /** Reads verified chunks from the cluster. */
     @FunctionalInterface
@@ -58,8 +72,16 @@ public final class BackupStore {
 
     private final PackRepository repository;
 
+    /** The packs in which this store has found a chunk damaged. */
+    private final Set<String> damagedPacks = new TreeSet<>();
+
     public BackupStore(PackRepository repository) {
         this.repository = repository;
+    }
+
+    /** Returns the start time of the backup with that name. */
+    public static Instant timeOf(String name) {
+        return Instant.from(NAME.parse(name.replace(PARTIAL, "")));
     }
 
     public static String nameAt(Instant time) {
@@ -95,12 +117,84 @@ public final class BackupStore {
      */
     public Written create(String name, BucketBackup backup, Source source, CollectionFence fence, Progress progress)
             throws IOException {
+        return create(name, backup, source, fence, progress, false);
+    }
+
+    /** With {@code verify}, first reads every chunk back, and replaces those that are damaged. */
+    public Written create(
+            String name, BucketBackup backup, Source source, CollectionFence fence, Progress progress, boolean verify)
+            throws IOException {
         // Waiting for a collection would deadlock, because the collection may be waiting for this backup.
         fence.revoke();
         repository.refreshWithout(fence.read().condemned());
+        if (verify) {
+            repository.recheckIndexes();
+        }
         Written written = upload(backup, source, progress);
+        long repairedBytes = verify ? verify(backup, source) : 0;
         write(name, backup);
-        return written;
+        return new Written(written.bytes(), written.uploadedBytes() + repairedBytes, warnings());
+    }
+
+    /** Returns the bytes that were uploaded again. */
+    private long verify(BucketBackup backup, Source source) throws IOException {
+        try (PackWriter writer = new PackWriter(repository)) {
+            ChunkBatches.forEach(backup, id -> readPiece(source, id), batch -> {
+                List<ChunkId> damaged = List.copyOf(repository.unverifiable(batch, Set.of()));
+                if (damaged.isEmpty()) {
+                    return;
+                }
+                noteDamage(damaged);
+                for (StoredChunk chunk : readChunks(source, damaged)) {
+                    writer.add(chunk);
+                }
+                writer.flush();
+                if (!repository.unverifiable(damaged, Set.of()).isEmpty()) {
+                    throw new IOException(
+                            "cannot verify the backup: " + repository.bucket().url()
+                                    + " does not return the data that was just uploaded. Check the server, and that the"
+                                    + " credentials may read objects");
+                }
+            });
+            return writer.uploadedBytes();
+        }
+    }
+
+    private void noteDamage(Collection<ChunkId> unusable) throws IOException {
+        for (ChunkId id : unusable) {
+            repository.index().locate(id).forEach(at -> damagedPacks.add(at.pack()));
+        }
+    }
+
+    private List<String> warnings() {
+        List<String> warnings = new ArrayList<>();
+        if (!damagedPacks.isEmpty()) {
+            warnings.add("the bucket has damaged packs (" + damagedPacks.size() + ", such as "
+                    + damagedPacks.iterator().next()
+                    + "). The data of this backup was uploaded again, but older backups may be incomplete");
+        }
+        String unreadable = repository.health().problem(Activity.INDEX);
+        if (!unreadable.isEmpty()) {
+            warnings.add("the bucket has an unreadable pack, so older backups may be incomplete: " + unreadable);
+        }
+        return warnings;
+    }
+
+    /** Looks for a backup's chunks in the indexes and the listing of the packs. It reads only the manifests. */
+    public Survey survey(BucketBackup backup) throws IOException {
+        repository.refresh();
+        AtomicLong bytes = new AtomicLong();
+        AtomicLong lost = new AtomicLong();
+        ChunkBatches.forEach(backup, repository::fetch, batch -> {
+            for (ChunkId id : batch) {
+                if (repository.index().contains(id)) {
+                    bytes.addAndGet(repository.index().locate(id).get(0).length());
+                } else {
+                    lost.incrementAndGet();
+                }
+            }
+        });
+        return new Survey(bytes.get(), lost.get());
     }
 
     /**
@@ -121,6 +215,7 @@ public final class BackupStore {
                         missing.add(id);
                     }
                 }
+                noteDamage(missing);
                 for (StoredChunk chunk : readChunks(source, missing)) {
                     writer.add(chunk);
                     done.accept(chunk.bytes().remaining());
@@ -128,7 +223,7 @@ public final class BackupStore {
                 progress.bytes(done.getSum(), Math.round(done.getAverage() * (double) total));
             });
             writer.flush();
-            return new Written(done.getSum(), writer.uploadedBytes());
+            return new Written(done.getSum(), writer.uploadedBytes(), warnings());
         }
     }
 

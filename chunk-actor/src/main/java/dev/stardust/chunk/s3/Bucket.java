@@ -55,4 +55,9 @@ public interface Bucket {
 
     /** Deletes an object if it exists. */
     void delete(String key) throws IOException;
+
+    /** Returns whether the last {@link #delete} freed no space, because the bucket keeps old versions of objects. */
+    default boolean keepsVersions() {
+        return false;
+    }
 }

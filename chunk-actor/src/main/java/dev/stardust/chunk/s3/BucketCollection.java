@@ -157,7 +157,7 @@ public final class BucketCollection {
                 throw new IOException(
                         "pack " + unreadablePack + " was kept, because some of its chunks cannot be read");
             }
-            return Math.max(0, freedBytes);
+            return repository.bucket().keepsVersions() ? 0 : Math.max(0, freedBytes);
         }
 
         private Set<String> selectObsolete() throws IOException {

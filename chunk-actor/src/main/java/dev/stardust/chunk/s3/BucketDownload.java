@@ -90,7 +90,7 @@ final class BucketDownload {
             throw new IOException(unreadable + " chunks are missing or damaged in " + entry.url()
                     + ". To continue without them, run 'stardust cluster buckets detach --force URL'");
         }
-        requireUnchanged(state.remove(entry));
+        requireUnchanged(state.finishDownload(entry));
     }
 
     private void listAll(Consumer<ChunkId> needed) throws IOException {

@@ -10,6 +10,7 @@ import dev.stardust.cluster.registry.RegistryState;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletionStage;
@@ -36,6 +37,8 @@ public final class BucketState implements CollectionFence, BackupDigests {
     private static final String REPOSITORIES = PREFIX + "repositories/";
     private static final String CONDEMNED = PREFIX + "condemned/";
     private static final String PLAIN_BACKUPS = PREFIX + "plain-backups/";
+    private static final String DOWNLOADED = PREFIX + "downloaded/";
+    private static final String LATEST_BACKUPS = PREFIX + "latest-backup/";
     private static final String FENCE = PREFIX + "fence";
     private static final String FENCE_LEASE = "bucket-collection";
 
@@ -73,10 +76,38 @@ public final class BucketState implements CollectionFence, BackupDigests {
         return changeIf(key, expected.encode(), put(key, next.encode()));
     }
 
-    /** Returns false, and does nothing, if the recorded entry is not {@code expected}. */
-    public boolean remove(BucketEntry expected) throws IOException {
+    /** Removes a repository whose download has finished. Returns false if the recorded entry is not {@code expected}. */
+    boolean finishDownload(BucketEntry expected) throws IOException {
         String key = REPOSITORIES + expected.name();
-        return changeIf(key, expected.encode(), new Op.Delete(key));
+        return changeIf(
+                key, expected.encode(), new Op.Delete(key), put(DOWNLOADED + Sha256.of(expected.url()), "true"));
+    }
+
+    /** Returns whether a download from that URL has ever finished. */
+    public boolean wasDownloaded(String url) {
+        return registry.now().get(DOWNLOADED + Sha256.of(url)).isPresent();
+    }
+
+    /** Removes a repository, whatever the progress of its download. Returns false, and keeps it, if its role has changed. */
+    public boolean remove(BucketEntry entry) throws IOException {
+        String key = REPOSITORIES + entry.name();
+        return change(
+                key,
+                old -> old.isEmpty() || BucketEntry.decode(old).role() == entry.role()
+                        ? List.of(new Op.Delete(key), new Op.Delete(LATEST_BACKUPS + entry.name()))
+                        : List.of());
+    }
+
+    /** Records the name of a repository's latest complete backup. An empty name removes the record. */
+    public void setLatestBackup(BucketEntry repository, String backup) throws IOException {
+        set(LATEST_BACKUPS + repository.name(), backup);
+    }
+
+    /** Returns the name of the latest complete backup in any repository. */
+    public Optional<String> latestBackup() {
+        return registry.now().under(LATEST_BACKUPS).stream()
+                .map(BucketState::text)
+                .max(String::compareTo);
     }
 
     @Override
@@ -89,12 +120,13 @@ public final class BucketState implements CollectionFence, BackupDigests {
 
     @Override
     public void setDigest(String backup, String digest) throws IOException {
-        String key = PLAIN_BACKUPS + backup;
+        set(PLAIN_BACKUPS + backup, digest);
+    }
+
+    private void set(String key, String text) throws IOException {
         change(
                 key,
-                old -> old.equals(digest)
-                        ? List.of()
-                        : List.of(digest.isEmpty() ? new Op.Delete(key) : put(key, digest)));
+                old -> old.equals(text) ? List.of() : List.of(text.isEmpty() ? new Op.Delete(key) : put(key, text)));
     }
 
     void requestEncryption() throws IOException {
@@ -138,8 +170,8 @@ public final class BucketState implements CollectionFence, BackupDigests {
         return changeIf(FENCE, collection, put(CONDEMNED + Sha256.of(bucket.toString()), String.join(" ", packs)));
     }
 
-    private boolean changeIf(String key, String expected, Op op) throws IOException {
-        return change(key, text -> text.equals(expected) ? List.of(op) : List.of());
+    private boolean changeIf(String key, String expected, Op... ops) throws IOException {
+        return change(key, text -> text.equals(expected) ? List.of(ops) : List.of());
     }
 
     /** Commits the operations for a key's current text, which is empty for no entry. Returns whether there were any. */

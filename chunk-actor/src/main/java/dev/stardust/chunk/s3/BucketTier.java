@@ -160,6 +160,15 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
                 .toList();
     }
 
+    /** Returns the names of the buckets in which this node's last deletion freed no space. */
+    public List<String> versioned() {
+        return writable().stream()
+                .map(entry -> bucket(entry.url()))
+                .filter(Bucket::keepsVersions)
+                .map(bucket -> bucket.url().name())
+                .toList();
+    }
+
     /** Returns the repositories that may have the only copy of a chunk. */
     private List<BucketEntry> sources() {
         return all().stream().filter(BucketEntry::isSource).toList();

@@ -8,12 +8,14 @@ import dev.stardust.chunk.s3.PackFormat.Location;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeSet;
+import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
@@ -56,6 +58,10 @@ public final class PackRepository implements AutoCloseable {
     // Guarded by this.
     private Set<String> condemned = Set.of();
     private long exclusions;
+
+    /** The listed size of each pack that is shorter than its index states. */
+    private final Map<String, Long> truncated = new HashMap<>();
+
     private boolean isCurrent;
     private IOException listingFailure;
 
@@ -118,7 +124,8 @@ public final class PackRepository implements AutoCloseable {
         Set<String> obsolete = index.packs().keySet();
         AtomicReference<String> unreadable = new AtomicReference<>("");
         try (Transfers reads = new Transfers(threads, CONCURRENT_INDEX_READS)) {
-            Set<String> listed = listPacks();
+            Map<String, Long> sizes = listSizes();
+            Set<String> listed = sizes.keySet();
             for (String pack : listed) {
                 if (!condemned.contains(pack) && !obsolete.remove(pack)) {
                     reads.start(() -> {
@@ -133,11 +140,48 @@ public final class PackRepository implements AutoCloseable {
             reads.await();
             index.remove(obsolete);
             health.report(Activity.INDEX, unreadable.get());
+            markTruncated(sizes);
             isCurrent = true;
             return listed;
         } catch (IOException e) {
             listingFailure = e;
             throw e;
+        }
+    }
+
+    /** Marks the chunks beyond the listed end of their pack as damaged, so that they are uploaded again. */
+    private void markTruncated(Map<String, Long> listedSizes) throws IOException {
+        truncated.keySet().retainAll(listedSizes.keySet());
+        for (Map.Entry<String, Integer> pack : index.packs().entrySet()) {
+            String name = pack.getKey();
+            long size = listedSizes.getOrDefault(name, Long.MAX_VALUE);
+            if (size >= pack.getValue()) {
+                truncated.remove(name);
+            } else if (truncated.getOrDefault(name, -1L) != size) {
+                recheckIndex(name, size);
+                truncated.put(name, size);
+                health.report(Activity.VERIFY, "pack " + name + " is truncated");
+            }
+        }
+    }
+
+    /** Reads the indexes of all packs again, and forgets each pack that a restarted node could not use. */
+    void recheckIndexes() throws IOException {
+        try (Transfers reads = new Transfers(threads, CONCURRENT_INDEX_READS)) {
+            for (String pack : index.packs().keySet()) {
+                reads.start(() -> recheckIndex(pack, PackFormat.MAX_BYTES));
+            }
+            reads.await();
+        }
+    }
+
+    private void recheckIndex(String pack, long size) throws IOException {
+        String problem = readIndex(pack, locations -> locations.stream()
+                .filter(at -> at.end() > size)
+                .forEach(at -> index.setDamaged(at, true)));
+        if (!problem.isEmpty()) {
+            index.remove(Set.of(pack));
+            health.report(Activity.INDEX, problem);
         }
     }
 
@@ -160,10 +204,18 @@ public final class PackRepository implements AutoCloseable {
     }
 
     Set<String> listPacks() throws IOException {
-        return health.track(Activity.LIST, () -> bucket.list(packKey(""))).stream()
-                .map(item -> item.key().substring(packKey("").length()))
-                .filter(PackFormat::isName)
-                .collect(Collectors.toCollection(TreeSet::new));
+        return listSizes().keySet();
+    }
+
+    private Map<String, Long> listSizes() throws IOException {
+        Map<String, Long> sizes = new TreeMap<>();
+        for (Bucket.Item item : health.track(Activity.LIST, () -> bucket.list(packKey("")))) {
+            String name = item.key().substring(packKey("").length());
+            if (PackFormat.isName(name)) {
+                sizes.put(name, item.bytes());
+            }
+        }
+        return sizes;
     }
 
     /** The size of the unencrypted packs and backups, and whether a garbage collection would encrypt any of them. */

@@ -30,6 +30,7 @@ import software.amazon.awssdk.regions.Region;
 import software.amazon.awssdk.retries.api.BackoffStrategy;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.S3ClientBuilder;
+import software.amazon.awssdk.services.s3.model.DeleteObjectResponse;
 import software.amazon.awssdk.services.s3.model.GetObjectRequest;
 import software.amazon.awssdk.services.s3.model.GetObjectResponse;
 import software.amazon.awssdk.services.s3.model.ListObjectsV2Request;
@@ -51,6 +52,7 @@ final class SdkBucket implements Bucket {
     private final S3Credentials credentials;
     private final SdkHttpClient transport;
     private S3Client client;
+    private volatile boolean keepsVersions;
 
     SdkBucket(BucketUrl url, S3Credentials credentials, HttpAccess access) {
         this(url, credentials, new SdkTransport(access));
@@ -216,12 +218,20 @@ final class SdkBucket implements Bucket {
     @Override
     public void delete(String key) throws IOException {
         try {
-            client().deleteObject(request -> request.bucket(url.bucket()).key(root + key));
+            DeleteObjectResponse response = client().deleteObject(
+                            request -> request.bucket(url.bucket()).key(root + key));
+            // While versioning is suspended, a marker with the version "null" replaces the object.
+            keepsVersions = Boolean.TRUE.equals(response.deleteMarker()) && !"null".equals(response.versionId());
         } catch (SdkException | UncheckedIOException e) {
             if (!(e instanceof S3Exception response && code(response).equals("NoSuchKey"))) {
                 throw failure("delete from", e);
             }
         }
+    }
+
+    @Override
+    public boolean keepsVersions() {
+        return keepsVersions;
     }
 
     private static String code(S3Exception e) {

@@ -6,7 +6,10 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.HttpURLConnection;
+import java.net.ProtocolException;
+import java.net.SocketTimeoutException;
 import java.net.URI;
+import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.TimeUnit;
@@ -25,6 +28,8 @@ final class SdkTransport implements SdkHttpClient {
     /** A transfer fails if one step takes longer. This also stops a server that trickles its response. */
     private static final int STEP_TIMEOUT_MS = 15_000;
 
+    private static final int REJECTION_TIMEOUT_MS = 3_000;
+    private static final int EXPECTATION_FAILED = 417;
     private static final int STEP_BYTES = 64 << 10;
 
     /** The SDK parses listings and errors in memory. */
@@ -49,6 +54,7 @@ final class SdkTransport implements SdkHttpClient {
     private final class Exchange implements ExecutableHttpRequest {
         private final HttpExecuteRequest request;
         private volatile HttpURLConnection connection;
+        private volatile boolean aborted;
 
         Exchange(HttpExecuteRequest request) {
             this.request = request;
@@ -64,8 +70,45 @@ final class SdkTransport implements SdkHttpClient {
                 }
                 return receive(target);
             } catch (IOException e) {
+                boolean stalled = aborted || e instanceof SocketTimeoutException;
                 abort();
-                throw e;
+                if (stalled || request.contentStreamProvider().isEmpty()) {
+                    throw e;
+                }
+                return HttpExecuteResponse.builder()
+                        .response(SdkHttpResponse.builder()
+                                .statusCode(askForRejection(target).orElseThrow(() -> e))
+                                .build())
+                        .responseBody(AbortableInputStream.createEmpty())
+                        .build();
+            }
+        }
+
+        /**
+         * Returns the status with which the server rejects an upload, if it does. A server may respond and close the
+         * connection without reading the body, and the JDK then loses that response. So this sends the headers again,
+         * with "Expect: 100-continue", and never sends the body.
+         */
+        private OptionalInt askForRejection(URI target) {
+            try {
+                connection = access.connect(target, target.getAuthority(), http -> {
+                    configure(http);
+                    http.setReadTimeout(REJECTION_TIMEOUT_MS);
+                    http.setRequestProperty("Expect", "100-continue");
+                });
+                try {
+                    connection.getOutputStream();
+                    return OptionalInt.empty();
+                } catch (ProtocolException rejected) {
+                    int status = connection.getResponseCode();
+                    return status >= HttpURLConnection.HTTP_MULT_CHOICE && status != EXPECTATION_FAILED
+                            ? OptionalInt.of(status)
+                            : OptionalInt.empty();
+                }
+            } catch (IOException e) {
+                return OptionalInt.empty();
+            } finally {
+                abort();
             }
         }
 
@@ -138,6 +181,7 @@ final class SdkTransport implements SdkHttpClient {
 
         @Override
         public void abort() {
+            aborted = true;
             if (connection != null) {
                 connection.disconnect();
             }

@@ -67,14 +67,19 @@ class PackRepositoryTest {
         return ids;
     }
 
-    private void backUp(List<ChunkId> ids) throws IOException {
-        new BackupStore(repository)
+    private BackupStore.Written backUp(List<ChunkId> ids) throws IOException {
+        return backUp(ids, false);
+    }
+
+    private BackupStore.Written backUp(List<ChunkId> ids, boolean verify) throws IOException {
+        return new BackupStore(repository)
                 .create(
                         BACKUP,
                         new BucketBackup(List.of(), ids, "state"),
                         missing -> missing.stream().map(chunks::get).toList(),
                         fence,
-                        Progress.NONE);
+                        Progress.NONE,
+                        verify);
     }
 
     private long collect(List<ChunkId> live) throws IOException {
@@ -134,6 +139,66 @@ class PackRepositoryTest {
                 pack[at] ^= 1;
             }
         }
+    }
+
+    @Test
+    void aBackupReplacesTheChunksOfATruncatedPack() throws IOException {
+        for (boolean restarts : List.of(false, true)) {
+            for (int length : List.of(0, 50, 2_500, 4_000)) {
+                bucket.objects.clear();
+                List<ChunkId> ids = upload(4, 1_000);
+                bucket.objects.replaceAll((name, pack) -> Arrays.copyOf(pack, length));
+                if (restarts) {
+                    reopen();
+                }
+                BucketBackup backup = new BucketBackup(List.of(), ids, "");
+                long lost = new BackupStore(repository).survey(backup).lostChunks();
+                assertEquals(Map.of(2_500, 2L, 4_000, 1L).getOrDefault(length, 4L), lost);
+                BackupStore.Written written = backUp(ids);
+                assertEquals(lost, written.uploadedBytes() / 1_000);
+                assertEquals(1, written.warnings().size());
+                assertReadable(ids);
+                assertEquals(0, backUp(ids).uploadedBytes());
+                collect(List.of());
+                assertReadable(ids);
+            }
+        }
+    }
+
+    @Test
+    void aVerifiedBackupRepairsAnyDamagedByte() throws IOException {
+        for (Optional<DataKey> each : List.of(key, Optional.of(KEY))) {
+            key = each;
+            for (int at = 0, length = 1; at < length; at += 3) {
+                bucket.objects.clear();
+                List<ChunkId> ids = upload(2, 8);
+                byte[] pack = bucket.objects.firstEntry().getValue();
+                length = pack.length;
+                assertEquals(List.of(), backUp(ids, true).warnings());
+                pack[at] ^= 1;
+                assertFalse(backUp(ids, true).warnings().isEmpty(), "byte " + at);
+                assertReadable(ids);
+            }
+        }
+    }
+
+    @Test
+    void aBackupThatCannotBeReadBackIsNotListed() throws IOException {
+        List<ChunkId> ids = upload(2, 8);
+        bucket.objects.clear();
+        bucket.damagesUploads = true;
+        assertTrue(assertThrows(IOException.class, () -> backUp(ids, true))
+                .getMessage()
+                .contains("cannot verify"));
+        assertEquals(List.of(), new BackupStore(repository).list());
+    }
+
+    @Test
+    void collectionReportsNoFreedSpaceInAVersionedBucket() throws IOException {
+        upload(2, 1_000);
+        bucket.versioned = true;
+        assertEquals(0, collect(List.of()));
+        assertEquals(Map.of(), bucket.objects);
     }
 
     @Test
@@ -295,6 +360,8 @@ class PackRepositoryTest {
     private static final class MemoryBucket implements Bucket {
         private final NavigableMap<String, byte[]> objects = new TreeMap<>();
         private String archived = "";
+        private boolean damagesUploads;
+        private boolean versioned;
         private final List<Integer> ranges = new ArrayList<>();
 
         boolean contains(String bytes) {
@@ -318,12 +385,22 @@ class PackRepositoryTest {
                 throw new UnreadableObjectException("archived");
             }
             ranges.add(length);
-            return get(name, 0).map(all -> Arrays.copyOfRange(all, (int) offset, (int) offset + length));
+            return get(name, 0)
+                    .map(all -> Arrays.copyOfRange(
+                            all, Math.min(all.length, (int) offset), Math.min(all.length, (int) offset + length)));
         }
 
         @Override
         public void put(String name, byte[] content, int length) {
             objects.put(name, Arrays.copyOf(content, length));
+            if (damagesUploads) {
+                objects.get(name)[length - 1] ^= 1;
+            }
+        }
+
+        @Override
+        public boolean keepsVersions() {
+            return versioned;
         }
 
         @Override
