@@ -6,11 +6,10 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
-import dev.stardust.chaos.report.GuestRunner;
+import dev.stardust.chaos.HostDevices;
 import dev.stardust.chaos.soak.DensityWalk;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.vm.worker.ArrivingRam;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -29,7 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests lazy loading: VMs run before their bundle has been read and before their memory is on their host. */
 @Tag("linux-portable")
@@ -121,7 +120,7 @@ class LazyStartTest {
         try (ThrottlingServer server = new ThrottlingServer(bundle, heldAt)) {
             Future<Cli.Answer> run =
                     beside.submit(() -> there("run", server.address(), "--host", moves ? "else-1" : "else-0"));
-            if (ArrivingRam.isPossible()) {
+            if (HostDevices.hasUserfaultfd()) {
                 await("ready", "true");
                 assertEquals(
                         "early\n", there("exec", "lazy", "echo", "early").ok().out());
@@ -133,7 +132,7 @@ class LazyStartTest {
                 assertEquals(sum, reading.get().ok().out());
                 assertTrue(run.get().err().contains("is still loading"), run.get()::toString);
             } else {
-                System.out.println("LazyStartTest: without /dev/userfaultfd, all memory is loaded before the start");
+                // All memory is loaded before the start.
                 await("state", "starting");
                 server.letGo();
             }
@@ -149,6 +148,7 @@ class LazyStartTest {
                     there("exec", vm, "sh", "-c", "md5sum </run/goods").ok().out(),
                     vm);
         }
+        HostDevices.assumeUserfaultfd(); // Without it, only the fallback was tested.
     }
 
     @Test
@@ -173,7 +173,7 @@ class LazyStartTest {
         assertEquals(text.indexOf(marker), text.lastIndexOf(marker), "the saved memory has no copy of the layer");
         try (ThrottlingServer server = new ThrottlingServer(bundle, text.indexOf(marker))) {
             Future<Cli.Answer> run = beside.submit(() -> there("run", server.address()));
-            if (ArrivingRam.isPossible()) {
+            if (HostDevices.hasUserfaultfd()) {
                 await("ready", "true");
                 Future<Cli.Answer> reading =
                         beside.submit(() -> there("exec", "lazy", "sh", "-c", "sha256sum -c /srv/sum"));
@@ -181,27 +181,25 @@ class LazyStartTest {
                 server.letGo();
                 reading.get().ok();
             } else {
-                System.out.println("LazyStartTest: without /dev/userfaultfd, all layers are loaded before the start");
+                // All layers are loaded before the start.
                 server.letGo();
             }
             run.get().ok();
         }
         there("device", "add", "lazy", "--volume", "moved:/data:size=32MiB").ok();
         there("exec", "lazy", "sh", "-c", DensityWalk.VERIFY_LAYERS).ok();
-    }
-
-    static List<String> hypervisors() {
-        return GuestRunner.kvm().usable() ? List.of("kvm", "qemu") : List.of("qemu");
+        HostDevices.assumeUserfaultfd(); // Without it, only the fallback was tested.
     }
 
     /** The test guest checks each page before it writes it again. */
     @ParameterizedTest
-    @MethodSource("hypervisors")
+    @ValueSource(strings = {"kvm", "qemu"})
     @Tag("soak")
     void waitingGuestIsRemovedIfItsBundleIsBadAndSurvivesItsNode(String hypervisor) throws Exception {
-        assertTrue(
-                ArrivingRam.isPossible(),
-                "this test needs /dev/userfaultfd: Linux 6.1, and root or the right to open it");
+        HostDevices.assumeUserfaultfd();
+        if (hypervisor.equals("kvm")) {
+            HostDevices.assumeKvm();
+        }
         pair.cli()
                 .run(
                         "run",

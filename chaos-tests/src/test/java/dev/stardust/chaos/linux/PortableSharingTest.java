@@ -5,8 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.HostDevices;
 import dev.stardust.chaos.Operator;
-import dev.stardust.chaos.report.GuestRunner;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
@@ -129,25 +129,23 @@ class PortableSharingTest {
         assertEquals(Collections.nCopies(MAPPINGS, names.length), List.copyOf(byInode.values()));
     }
 
-    /** Without KVM, verifies instead that the same driver finds a plain disk on QEMU, and returns false. */
-    private boolean startMapper() throws Exception {
-        if (!GuestRunner.kvm().usable()) {
-            runTestGuest("mapper", "qemu");
-            LocalCluster.await("the guest finds no extension", PortableNodes.LIMIT_MS, () -> logText("mapper")
-                    .contains("sharing extension is needed"));
-            return false;
-        }
+    private void startMapper() throws Exception {
         runTestGuest("mapper", "kvm").ok();
         awaitVerified("mapper");
         assertTrue(logText("mapper").contains("disk mapped=" + MAPPINGS + " "));
-        return true;
     }
 
     @Test
-    void driverMapsSharedPagesOnOurVmmAndSeesAPlainDiskOnQemu() throws Exception {
-        if (!startMapper()) {
-            return;
-        }
+    void driverSeesAPlainDiskOnQemu() throws Exception {
+        runTestGuest("plain", "qemu").ok();
+        LocalCluster.await("the guest finds no extension", PortableNodes.LIMIT_MS, () -> logText("plain")
+                .contains("sharing extension is needed"));
+    }
+
+    @Test
+    void driverMapsSharedPagesOnOurVmm() throws Exception {
+        HostDevices.assumeKvm();
+        startMapper();
         operator.out("snapshot create mapper --name mapped");
         vms.add("mapper-2");
         operator.out("run --from mapped --name mapper-2 --host node-1");
@@ -167,6 +165,7 @@ class PortableSharingTest {
     @Test
     @Tag("soak")
     void mappingsSurviveMissingChunksANodeRestartAndSleep(@TempDir Path data) throws Exception {
+        HostDevices.assumeKvm();
         Operator ofPair = operator;
         try (LocalCluster nodes = new LocalCluster(data)) {
             int ports = LocalCluster.freePortBase(3);
@@ -176,9 +175,7 @@ class PortableSharingTest {
             nodes.form(PortableNodes.LIMIT_MS);
             operator = new Operator(nodes, nodes.members().get(0));
             importRandom(IMAGE, 8);
-            if (!startMapper()) {
-                return;
-            }
+            startMapper();
             operator.out("migrate mapper --to node-3");
             awaitVerified("mapper");
             operator.out("snapshot create mapper --name mapped");

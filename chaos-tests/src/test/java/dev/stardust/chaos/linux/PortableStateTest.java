@@ -4,7 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
-import dev.stardust.chaos.report.GuestRunner;
+import dev.stardust.chaos.HostDevices;
 import dev.stardust.hypervisor.libc.JvmOptions;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,6 +19,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests snapshots under load, and boot options. */
 @Tag("soak")
@@ -142,35 +144,36 @@ class PortableStateTest {
                 .ok();
     }
 
-    @Test
+    @ParameterizedTest
+    @ValueSource(strings = {"qemu", "kvm"})
     @Timeout(240)
-    void aMultibootKernelFindsItsModules(PortableNodes pair, @TempDir Path folder) throws Exception {
+    void aMultibootKernelFindsItsModules(String hypervisor, PortableNodes pair, @TempDir Path folder) throws Exception {
+        if (hypervisor.equals("kvm")) {
+            HostDevices.assumeKvm();
+        }
         String kernel = MultibootGuest.build(folder).toString();
         Path one = Files.writeString(folder.resolve("module one"), "the first module");
         Path two = Files.writeString(folder.resolve("two"), "the second module");
         String bundle = folder.resolve("multi.smolmachine").toString();
-        for (String hypervisor : GuestRunner.kvm().usable() ? List.of("qemu", "kvm") : List.of("qemu")) {
-            pair.cli()
-                    .run(
-                            "run",
-                            "--name",
-                            "multi",
-                            "--hypervisor",
-                            hypervisor,
-                            "--kernel",
-                            kernel,
-                            "--module",
-                            one + ",fast, please",
-                            "--module",
-                            two.toString())
-                    .ok();
-            pair.awaitState("multi", "ended");
-            String log = pair.log("multi");
-            assertTrue(
-                    log.matches("(?s).*fast, please.*the first module.*the second module.*"), hypervisor + ": " + log);
-            pair.cli().run(JvmOptions.ofNative(), "pack", "multi", "-o", bundle).ok();
-            pair.remove("multi");
-        }
+        pair.cli()
+                .run(
+                        "run",
+                        "--name",
+                        "multi",
+                        "--hypervisor",
+                        hypervisor,
+                        "--kernel",
+                        kernel,
+                        "--module",
+                        one + ",fast, please",
+                        "--module",
+                        two.toString())
+                .ok();
+        pair.awaitState("multi", "ended");
+        String log = pair.log("multi");
+        assertTrue(log.matches("(?s).*fast, please.*the first module.*the second module.*"), hypervisor + ": " + log);
+        pair.cli().run(JvmOptions.ofNative(), "pack", "multi", "-o", bundle).ok();
+        pair.remove("multi");
 
         Files.delete(one);
         pair.cli().run(JvmOptions.ofNative(), "run", bundle, "--name", "packed").ok();

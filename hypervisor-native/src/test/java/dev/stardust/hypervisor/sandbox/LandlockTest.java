@@ -27,6 +27,9 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 /** Tests Landlock restrictions on the host's kernel. The same calls succeed on the test's unrestricted thread. */
 @ResourceLock("Landlock")
 class LandlockTest {
+    private static final long LANDLOCK_CREATE_RULESET = 444;
+    private static final long LANDLOCK_CREATE_RULESET_VERSION = 1;
+
     private static final int SYS_LINK = 86;
     private static final int SYS_SYMLINK = 88;
     private static final int SYS_RENAME = 82;
@@ -43,9 +46,15 @@ class LandlockTest {
     private Path writable;
     private Path outside;
 
+    /** Asks the kernel directly, so that a fault in the product's query cannot skip these tests. */
+    private static void assumeLandlock(int abi) {
+        long found = Libc.C.syscall(LANDLOCK_CREATE_RULESET, 0, 0, LANDLOCK_CREATE_RULESET_VERSION, 0, 0, 0);
+        assumeTrue(found >= abi, "not run here: the kernel lacks Landlock ABI " + abi);
+    }
+
     @BeforeEach
     void makeFolders() throws IOException {
-        assumeTrue(Landlock.abi() > 0, "this kernel has no Landlock");
+        assumeLandlock(1);
         readable = Files.createDirectory(dir.resolve("readable"));
         writable = Files.createDirectory(dir.resolve("writable"));
         outside = Files.createDirectory(dir.resolve("outside"));
@@ -130,7 +139,7 @@ class LandlockTest {
 
     @Test
     void readOnlyFileCannotBeTruncated() throws IOException {
-        assumeTrue(Landlock.abi() >= 3, "this kernel's Landlock knows no truncation");
+        assumeLandlock(3);
         Path file = readable.resolve("file");
         assertEquals(Errno.EACCES, Confinement.run(files(), () -> truncate(file)));
         assertEquals("text", Files.readString(file));
@@ -156,7 +165,7 @@ class LandlockTest {
 
     @Test
     void noTcpPortIsReached() throws IOException {
-        assumeTrue(Landlock.abi() >= 4, "this kernel's Landlock knows no ports");
+        assumeLandlock(4);
         try (ServerSocket server = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             Confinement.run(files(), () -> {
                 assertThrows(IOException.class, () -> connect(server).close());
@@ -173,7 +182,7 @@ class LandlockTest {
 
     @Test
     void noOtherProcessIsSignalled() throws IOException {
-        assumeTrue(Landlock.abi() >= 6, "this kernel's Landlock knows no signals");
+        assumeLandlock(6);
         Process other = new ProcessBuilder("sleep", "60").start();
         try {
             assertEquals(Errno.EPERM, Confinement.run(files(), () -> kill(other.pid())));

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.RandomAccessFile;
 import java.nio.channels.SocketChannel;
@@ -123,12 +124,11 @@ final class GuestAgentTest {
         String[] lines = said.text().split("\n");
         assertEquals("/x", lines[0]);
         assertEquals("/usr", lines[1]);
-        if (isRoot()) {
-            assertEquals("65534", lines[2]);
-            assertEquals("0", lines[3]);
-        }
         // A, HOME, PATH, and what the shell adds: PWD and perhaps OLDPWD, SHLVL and _.
         assertTrue(Integer.parseInt(lines[4]) <= 7, said.text());
+        assumeTrue(isRoot(), "not run here: only root can run a command as another user");
+        assertEquals("65534", lines[2]);
+        assertEquals("0", lines[3]);
     }
 
     private static boolean isRoot() {

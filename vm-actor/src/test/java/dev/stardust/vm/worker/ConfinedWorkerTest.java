@@ -8,7 +8,6 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.TextNode;
-import dev.stardust.hypervisor.sandbox.Landlock;
 import dev.stardust.vm.spec.Cpus;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
@@ -131,7 +130,7 @@ class ConfinedWorkerTest {
 
     @Test
     void confinedWorkerCannotEscape() throws Exception {
-        assumeTrue(Landlock.abi() > 0, "this kernel has no Landlock");
+        HostKernel.assumeLandlock();
         RemoteMachine machine = machine(true, true);
         Map<BreakOut, Integer> expected = new EnumMap<>(BreakOut.class);
         for (BreakOut attempt : BreakOut.values()) {
@@ -145,7 +144,9 @@ class ConfinedWorkerTest {
 
     @Test
     void withoutConfinementTheSameAttemptsWork() throws Exception {
-        assumeTrue("root".equals(System.getProperty("user.name")), "others are refused some of them anyway");
+        assumeTrue(
+                "root".equals(System.getProperty("user.name")),
+                "not run here: only root may perform all of these operations");
         Map<BreakOut, Integer> results = attemptAll(machine(false, true));
         results.forEach((attempt, error) ->
                 assertTrue(NONSENSE.getOrDefault(attempt, Set.of(0)).contains(error), attempt + " gave " + error));
@@ -154,7 +155,7 @@ class ConfinedWorkerTest {
     /** What {@code isolation: shared} means, as docs/internals/security.md says. */
     @Test
     void sharedWorkerReadsAllVmDirectoriesButNoOtherNodeFiles() throws Exception {
-        assumeTrue(Landlock.abi() > 0, "this kernel has no Landlock");
+        HostKernel.assumeLandlock();
         RemoteMachine machine = machine(true, false);
         assertEquals(0, attempt(machine, BreakOut.READ_THE_FOLDER_OF_ANOTHER_VM));
         assertEquals(EACCES, attempt(machine, BreakOut.READ_THE_NODES_TOKEN));
@@ -178,7 +179,7 @@ class ConfinedWorkerTest {
 
     @Test
     void spareStrictWorkerGetsOnlyItsVmsDirectory() throws Exception {
-        assumeTrue(Landlock.abi() > 0, "this kernel has no Landlock");
+        HostKernel.assumeLandlock();
         await(machine(true, true).destroy());
         fromBase("other");
         List<String> spares = List.of();

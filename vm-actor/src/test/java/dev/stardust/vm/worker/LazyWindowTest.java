@@ -3,6 +3,7 @@ package dev.stardust.vm.worker;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.abort;
 
 import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.chunk.arrival.MemoryArrival;
@@ -15,8 +16,10 @@ import dev.stardust.hypervisor.memory.SharedWindow;
 import dev.stardust.vm.driver.DaxWindow;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -56,11 +59,11 @@ class LazyWindowTest {
                 SharedWindow window = new SharedWindow(0, BYTES)) {
             store.put(id, ByteBuffer.wrap(content));
             ArrivingFile.create(name, parts, extents, store);
-            if (!ArrivingRam.isPossible()) {
-                System.out.println("LazyWindowTest: without /dev/userfaultfd, only the error is tested");
+            if (!canOpenUserfaultfd()) {
                 assertThrows(IOException.class, () -> new ArrivingRam(window, files, directory, false));
-                return;
+                abort("not run here: lazy loading needs access to /dev/userfaultfd");
             }
+            assertTrue(ArrivingRam.isPossible());
             window.loadLazily(new ArrivingRam(window, files, directory, false));
             try (MemoryArrival arrival =
                     new MemoryArrival(name, parts, extents, store, Duration.ofHours(1), new Silent())) {
@@ -74,6 +77,16 @@ class LazyWindowTest {
                 arrival.whole().join();
                 assertTrue(parts.stream().map(ArrivingFile.Part::whole).allMatch(Files::exists));
             }
+        }
+    }
+
+    private static boolean canOpenUserfaultfd() {
+        try {
+            FileChannel.open(Path.of("/dev/userfaultfd"), StandardOpenOption.READ, StandardOpenOption.WRITE)
+                    .close();
+            return true;
+        } catch (IOException e) {
+            return false;
         }
     }
 

@@ -3,13 +3,11 @@ package dev.stardust.vm.worker;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.stardust.hypervisor.machine.DeviceReport;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.hypervisor.sandbox.Confinement;
-import dev.stardust.hypervisor.sandbox.Landlock;
 import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.disk.DiskImages;
 import dev.stardust.vm.qemu.Accelerator;
@@ -217,7 +215,7 @@ class QemuWorkerTest {
 
     @Test
     void aQemuOpensTheFilesOfItsOwnVmOnly() throws Exception {
-        assumeTrue(Landlock.abi() > 0, "this kernel has no Landlock");
+        HostKernel.assumeLandlock();
         CreateMachine own = spec("own", kernel, null);
         CreateMachine other = spec("other", kernel, null);
         Path disks = Files.createDirectories(data.resolve("segments")).resolve("1");
