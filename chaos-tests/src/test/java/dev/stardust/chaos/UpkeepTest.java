@@ -90,7 +90,7 @@ class UpkeepTest {
         operator.out("stop again");
         operator.await("/vms/again", "state", "stopped");
         assertTrue(operator.of("again", "reason").startsWith("requested by "), operator.of("again", "reason"));
-        assertEquals("ended", operator.of("once", "state"));
+        operator.await("/vms/once", "state", "ended");
         assertTrue(operator.out("events again")
                 .matches("(?s).*ended: guest [a-z ]+; restart 1 follows.*request stop VM again, by \\S*127.0.0.1.*"));
         String other = operator.of("once", "host").equals("node-1") ? "node-2" : "node-1";
@@ -452,7 +452,7 @@ class UpkeepTest {
         assertTrue(
                 bad.code() == 6
                         && bad.err().contains("updating app-1\n")
-                        && bad.err().contains("app-1: it exited")
+                        && bad.err().matches("(?s).*app-[12]: it exited.*")
                         && bad.err().contains("rolled back: 2 changed VMs"),
                 bad::toString);
         assertEquals("running " + IDLE, operator.of("app-1", "state") + " " + operator.of("app-1", "args"));

@@ -85,7 +85,8 @@ class PortableBundleTest {
                 .ok();
         pair.awaitReady("shop");
         pair.shell("shop", "echo goods >/root/state");
-        int counted = Integer.parseInt(pair.shell("shop", "cat /run/count").strip());
+        int counted = Integer.parseInt(pair.shell("shop", "until [ -e /run/count ]; do sleep 0.1; done; cat /run/count")
+                .strip());
         here("bundle", "keygen", key).ok();
 
         here("pack", "shop", "-o", file, "--with-state", "--sign", key).ok();

@@ -165,6 +165,14 @@ class ImageRunTest {
         return asked.contains(what);
     }
 
+    private void awaitOutput(String text) throws IOException, InterruptedException {
+        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
+        while (!Files.readString(dir.resolve("out")).equals(text)) {
+            assertTrue(System.nanoTime() < end, text);
+            Thread.sleep(5);
+        }
+    }
+
     private void awaitAsked(String what) throws InterruptedException {
         long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
         while (!wasAsked(what)) {
@@ -195,7 +203,7 @@ class ImageRunTest {
         }
         Process process = run("alpine");
         awaitAsked("POST /v1/vms/x/sessions/ID/output");
-        Thread.sleep(300);
+        awaitOutput("up");
         signal("INT", process);
         awaitAsked("POST /v1/vms/x/sessions/ID/input");
         synchronized (this) {
