@@ -12,7 +12,7 @@ final class LabMachine {
 
     /** On a busy host the emulated timer ticks too late for the kernel's check of it, which ends in a panic. */
     private static final String COMMAND_LINE =
-            "console=ttyS0 quiet panic=-1 mitigations=off no_timer_check tsc=reliable lab.cases=";
+            "console=ttyS0 quiet panic=-1 mitigations=off no_timer_check tsc=reliable cryptomgr.notests lab.cases=";
 
     /** Monitor commands that dump the CPU state. QEMU's monitor shares standard input with the serial port. */
     static final String DUMP_CPU_STATE =

@@ -10,15 +10,16 @@ lab=$(cd "$(dirname "$0")/.." && pwd)
 job=$(mktemp -d "$lab/job-XXXXXX")
 {
   printf 'cd %q && exec' "$PWD"
-  # The optimizing compiler would make the emulated start even slower.
-  printf ' %q' "$(cat "$lab/java")" -XX:+UseSerialGC -XX:TieredStopAtLevel=1 "$@"
+  # The optimizing compiler, the verifier and early full collections would make the emulated start even slower.
+  printf ' %q' "$(cat "$lab/java")" -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData -XX:MetaspaceSize=128m \
+    -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote "$@"
 } >"$job/command"
 escaped=${job//,/,,}
 setpriv --pdeathsig KILL -- timeout --foreground --kill-after=5 "${STARDUST_LAB_LIMIT_S:-1200}" \
   setpriv --pdeathsig KILL -- \
   qemu-system-x86_64 -M q35 -accel tcg,thread=multi -cpu EPYC,+svm,+npt -smp 1 -m 3072 \
   -kernel "$lab/kernel" -initrd "$lab/initramfs" \
-  -append "console=ttyS0 quiet panic=-1 mitigations=off no_timer_check tsc=reliable" \
+  -append "console=ttyS0 quiet panic=-1 mitigations=off no_timer_check tsc=reliable cryptomgr.notests norandmaps" \
   -fsdev local,id=host,path=/,security_model=none,readonly=on,multidevs=remap \
   -device virtio-9p-pci,fsdev=host,mount_tag=host \
   -fsdev "local,id=job,path=$escaped,security_model=none" -device virtio-9p-pci,fsdev=job,mount_tag=job \

@@ -14,7 +14,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
@@ -36,6 +35,13 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
 
     /** A regular expression for the address of a guest behind NAT. QEMU's is fixed; on KVM the host assigns it. */
     static final String GUEST_ADDRESS = ON_QEMU ? "10.0.2.15" : "[1-9][0-9]*[.][0-9.]*";
+
+    /**
+     * Turns off the kernel's self-tests and its mitigations. Page table isolation makes QEMU flush its caches on every
+     * system call, and the timer check fails on a busy host. {@code ReadmeTest} and {@code DemoTest} boot without this.
+     */
+    private static final String GUEST_CMDLINE =
+            "mitigations=off cryptomgr.notests no_timer_check initcall_blacklist=ftrace_check_for_weak_functions";
 
     private final Path folder;
     private final LocalCluster nodes;
@@ -79,12 +85,16 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
     }
 
     /**
-     * Forces emulation even where QEMU could use KVM. Enables both JIT compilers, as users have it: with C1 alone,
-     * hashing images is slow.
+     * Wraps a JVM's command line. Forces emulation even where QEMU could use KVM, and makes Linux cheaper to emulate.
+     * Enables both JIT compilers, as users have it: with C1 alone, hashing and encrypting images is slow.
      */
     static List<String> emulating(List<String> command) {
-        return Stream.concat(Stream.of("env", "STARDUST_ACCEL=tcg", "STARDUST_JAVA_OPTIONS="), command.stream())
-                .toList();
+        List<String> wrapped = new ArrayList<>(List.of("env", "STARDUST_ACCEL=tcg", "STARDUST_JAVA_OPTIONS="));
+        wrapped.addAll(command);
+        wrapped.addAll(
+                wrapped.indexOf("-cp"),
+                List.of("-XX:TieredStopAtLevel=4", "-Dstardust.guest.cmdline=" + GUEST_CMDLINE));
+        return wrapped;
     }
 
     LocalCluster nodes() {

@@ -46,7 +46,8 @@ final class QemuGuest implements AutoCloseable {
         List<String> command = new ArrayList<>(List.of("qemu-system-x86_64", "-M", "q35,accel=tcg", "-cpu", "qemu64"));
         command.addAll(List.of("-m", "192", "-nodefaults", "-display", "none", "-no-reboot"));
         command.addAll(List.of("-kernel", kernel.toString(), "-initrd", initrd.toString()));
-        command.addAll(List.of("-append", "console=ttyS0 quiet loglevel=1 panic=-1 " + commandLine));
+        command.addAll(List.of(
+                "-append", "console=ttyS0 quiet loglevel=1 panic=-1 cryptomgr.notests no_timer_check " + commandLine));
         command.addAll(List.of("-drive", "file=" + root + ",if=virtio,format=raw,snapshot=on"));
         command.addAll(List.of("-device", "virtio-serial-pci"));
         command.addAll(List.of("-chardev", "socket,id=agent,server=on,wait=off,path=" + folder.resolve("agent.sock")));

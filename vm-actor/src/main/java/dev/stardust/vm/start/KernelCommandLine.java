@@ -20,6 +20,9 @@ public final class KernelCommandLine {
     /** With more possible CPUs, Linux addresses interrupts physically. */
     private static final int MAX_LOGICAL_APICS = 8;
 
+    /** Parameters for every guest of this node. Tests use them to turn off kernel work that is slow under emulation. */
+    private static final String NODE_PARAMETERS = System.getProperty("stardust.guest.cmdline", "");
+
     private KernelCommandLine() {}
 
     /**
@@ -83,6 +86,7 @@ public final class KernelCommandLine {
         if (!hasOwnAddress(spec)) {
             add(words, ADDRESS, address);
         }
+        add(words, NODE_PARAMETERS, "");
         // Later parameters win, so the user's come last.
         add(words, linux.args(), "");
         add(words, own, "");
