@@ -114,7 +114,7 @@ public final class Cli {
     public Answer run(String... args) throws IOException, InterruptedException {
         // A node inherits the descriptors of the process that starts it.
         boolean startsNode = args.length > 1 && args[0].equals("node") && args[1].equals("start");
-        return startsNode ? run(List.of(), args) : inThisJvm(NO_INPUT, args);
+        return startsNode ? run(List.of(), args) : inThisJvm(NO_INPUT, TIMEOUT_S, args);
     }
 
     /** Runs the command in a separate JVM with these flags. */
@@ -124,15 +124,15 @@ public final class Cli {
 
     /** Runs a command that may have to download and install packages. */
     public Answer runLong(String... args) throws IOException, InterruptedException {
-        return finish(command(List.of(), args), environment, 5 * TIMEOUT_S);
+        return inThisJvm(NO_INPUT, 5 * TIMEOUT_S, args);
     }
 
     /** Runs the command with a file as its standard input. */
     public Answer fed(Path input, String... args) throws IOException, InterruptedException {
-        return inThisJvm(input, args);
+        return inThisJvm(input, TIMEOUT_S, args);
     }
 
-    private Answer inThisJvm(Path input, String... args) throws IOException, InterruptedException {
+    private Answer inThisJvm(Path input, int timeoutS, String... args) throws IOException, InterruptedException {
         Map<String, String> all = new HashMap<>(System.getenv());
         all.putAll(environment);
         ByteArrayOutputStream out = new ByteArrayOutputStream();
@@ -144,13 +144,13 @@ public final class Cli {
             thread.setDaemon(true);
             thread.start();
             try {
-                int code = command.get(TIMEOUT_S, TimeUnit.SECONDS);
+                int code = command.get(timeoutS, TimeUnit.SECONDS);
                 return new Answer(code, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));
             } catch (ExecutionException e) {
                 throw new AssertionError(List.of(args) + " crashed", e.getCause());
             } catch (TimeoutException e) {
                 throw new AssertionError(
-                        List.of(args) + " did not exit within " + TIMEOUT_S + " s; so far: "
+                        List.of(args) + " did not exit within " + timeoutS + " s; so far: "
                                 + out.toString(StandardCharsets.UTF_8) + err.toString(StandardCharsets.UTF_8),
                         e);
             } finally {

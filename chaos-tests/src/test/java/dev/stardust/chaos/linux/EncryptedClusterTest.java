@@ -62,7 +62,7 @@ class EncryptedClusterTest {
         teardown.add(nodes);
         first = nodes.add("node-1", "127.0.0.1", ports, PortableNodes::emulating);
         nodes.form(LIMIT_MS);
-        Cli.of(nodes, first).runLong("image", "build", "busybox").ok();
+        SmallKernel.buildBusybox(Cli.of(nodes, first));
     }
 
     @AfterAll

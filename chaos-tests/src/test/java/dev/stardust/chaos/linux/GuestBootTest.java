@@ -26,11 +26,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -53,8 +48,6 @@ class GuestBootTest {
     private static LabLinux linux;
     private static Path root;
     private static Path own;
-    private static ExecutorService threads;
-    private static Future<Double> abandoned;
 
     @BeforeAll
     static void prepare() throws Exception {
@@ -63,13 +56,6 @@ class GuestBootTest {
         GuestDisk.make(linux, work, root);
         own = work.resolve("own.cpio");
         Initramfs.own(linux.modules().folder(), false, own);
-        threads = Executors.newCachedThreadPool();
-        abandoned = threads.submit(GuestBootTest::abandon);
-    }
-
-    @AfterAll
-    static void endThreads() {
-        threads.shutdownNow();
     }
 
     private static QemuGuest boot(String name, Path initrd, String commandLine) throws Exception {
@@ -236,7 +222,7 @@ class GuestBootTest {
     @Test
     @Tag("soak")
     void unattendedMachinePowersOffAfterItsWorkload() throws Exception {
-        double seconds = abandoned.get(MOST_ABANDONED_S + QemuGuest.LIMIT_S, TimeUnit.SECONDS);
+        double seconds = abandon();
         assertTrue(seconds > LEAST_ABANDONED_S, seconds + " s");
     }
 }

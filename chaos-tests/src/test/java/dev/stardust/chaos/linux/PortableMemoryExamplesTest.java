@@ -10,7 +10,6 @@ import dev.stardust.chaos.bench.MemcachedClient;
 import dev.stardust.chaos.bench.MemoryExamples;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -22,8 +21,14 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(400)
 @ExtendWith(PortableNodes.Pair.class)
 class PortableMemoryExamplesTest {
-    @BeforeAll
-    static void importImage(PortableNodes pair, @TempDir Path directory) throws Exception {
+    @TempDir
+    static Path imageDirectory;
+
+    /** Imports the image on first use. */
+    private static void importImage(PortableNodes pair) throws Exception {
+        if (pair.images().contains("memcached")) {
+            return;
+        }
         pair.cli()
                 .run(
                         "image",
@@ -31,7 +36,7 @@ class PortableMemoryExamplesTest {
                         "--boot",
                         "--name",
                         "memcached",
-                        MemoryExamples.root(directory.resolve("root")).toString())
+                        MemoryExamples.root(imageDirectory.resolve("root")).toString())
                 .ok();
     }
 
@@ -42,6 +47,7 @@ class PortableMemoryExamplesTest {
     @Test
     @Tag("soak")
     void memcachedAndTheCounterSurviveARebootFromInside(PortableNodes pair, @TempDir Path directory) throws Exception {
+        importImage(pair);
         MemcachedClient cache = new MemcachedClient(PortableNodes.freePort(), 2000);
         Path file = Files.writeString(directory.resolve("cache.yaml"), MemoryExamples.deployment(cache.port(), 48));
         pair.cli().run("deploy", file.toString()).ok();
@@ -81,6 +87,7 @@ class PortableMemoryExamplesTest {
     @Test
     @Tag("soak")
     void aRollbackReplacesTheRegionsAndKeepsTheDisk(PortableNodes pair) throws Exception {
+        importImage(pair);
         pair.run("-d", "--name", "rolled", "--persistent-memory", "8MiB", "memcached", "sleep", "1000")
                 .ok();
         pair.shell("rolled", "counter");
@@ -106,6 +113,7 @@ class PortableMemoryExamplesTest {
     @Test
     @Tag("soak")
     void aVmThatIsRemovedOnExitIsNotRolledBack(PortableNodes pair) throws Exception {
+        importImage(pair);
         pair.run("-d", "--rm", "--name", "fleeting", "--persistent-memory", "8MiB", "memcached", "sleep", "1000")
                 .ok();
         pair.awaitReady("fleeting");

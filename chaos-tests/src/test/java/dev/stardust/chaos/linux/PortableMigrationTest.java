@@ -23,8 +23,6 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @Timeout(300)
 @ExtendWith(PortableNodes.Pair.class)
 class PortableMigrationTest {
-    private static final int MOVES = 4;
-
     /**
      * Each line's checksum covers its number and the previous checksum, and is read back from the disk, not from the
      * guest's cache. The file is renamed into place, so that a concurrent reader finds it complete.
@@ -61,6 +59,16 @@ class PortableMigrationTest {
 
     @Test
     void busyGuestMigratesBackAndForthWithoutDataLoss() throws Exception {
+        migrate(2);
+    }
+
+    @Test
+    @Tag("soak")
+    void busyGuestSurvivesRepeatedMigrations() throws Exception {
+        migrate(4);
+    }
+
+    private void migrate(int moves) throws Exception {
         int port = PortableNodes.freePort();
         pair.run(
                         "-d",
@@ -79,7 +87,7 @@ class PortableMigrationTest {
                 .ok();
         awaitPage(port);
         int seen = 0;
-        for (int move = 1; move <= MOVES; move++) {
+        for (int move = 1; move <= moves; move++) {
             LocalCluster.await(
                     "the guest has printed a checksum", PortableNodes.LIMIT_MS, () -> check(pair.log("mover")) > 0);
             Member to = move % 2 == 0 ? pair.first() : pair.second();
@@ -100,7 +108,7 @@ class PortableMigrationTest {
                 Integer.parseInt(state[0]) >= seen,
                 "the disk has link " + state[0] + ", but the guest printed link " + seen);
         System.out.println(
-                "PortableMigrationTest: " + check(pair.log("mover")) + " links of the chain over " + MOVES + " moves");
+                "PortableMigrationTest: " + check(pair.log("mover")) + " links of the chain over " + moves + " moves");
         pair.remove("mover");
     }
 

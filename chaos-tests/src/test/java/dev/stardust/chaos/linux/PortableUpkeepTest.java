@@ -49,7 +49,7 @@ class PortableUpkeepTest {
         }
         nodes.form(Operator.LIMIT_MS);
         operator = new Operator(nodes, nodes.member("node-1"));
-        Cli.of(nodes, operator.at()).runLong("image", "build", "busybox").ok();
+        SmallKernel.buildBusybox(Cli.of(nodes, operator.at()));
         operator.out("node label node-3 doomed=yes");
     }
 

@@ -43,7 +43,7 @@ class SecureBootTest {
         operator = new Operator(
                 nodes, nodes.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1), PortableNodes::emulating));
         nodes.form(PortableNodes.LIMIT_MS);
-        Cli.of(nodes, operator.at()).runLong("image", "build", "busybox").ok();
+        SmallKernel.buildBusybox(Cli.of(nodes, operator.at()));
         // The other kernels have fewer modules, so their initrd needs an approval.
         String script =
                 """
