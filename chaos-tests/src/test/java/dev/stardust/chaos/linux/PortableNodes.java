@@ -72,7 +72,7 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         Thread cleaner = new Thread(nodes::close, "end-portable-nodes");
         Runtime.getRuntime().addShutdownHook(cleaner);
         int ports = LocalCluster.freePortBase(2);
-        first = nodes.add("node-1", "127.0.0.1", ports, PortableNodes::emulating);
+        first = nodes.add("node-1", "127.0.0.1", ports, PortableNodes::emulatingWithC2);
         second = nodes.add("node-2", "127.0.0.1", ports + 10, PortableNodes::emulating);
         cli = Cli.of(nodes, first);
         try {
@@ -84,16 +84,21 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         }
     }
 
-    /**
-     * Wraps a JVM's command line. Forces emulation even where QEMU could use KVM, and makes Linux cheaper to emulate.
-     * Enables both JIT compilers, as users have it: with C1 alone, hashing and encrypting images is slow.
-     */
+    /** Wraps a JVM's command line. Forces emulation even where QEMU could use KVM, and makes Linux cheaper to emulate. */
     static List<String> emulating(List<String> command) {
         List<String> wrapped = new ArrayList<>(List.of("env", "STARDUST_ACCEL=tcg", "STARDUST_JAVA_OPTIONS="));
         wrapped.addAll(command);
-        wrapped.addAll(
-                wrapped.indexOf("-cp"),
-                List.of("-XX:TieredStopAtLevel=4", "-Dstardust.guest.cmdline=" + GUEST_CMDLINE));
+        wrapped.add(wrapped.indexOf("-cp"), "-Dstardust.guest.cmdline=" + GUEST_CMDLINE);
+        return wrapped;
+    }
+
+    /**
+     * Like {@link #emulating}, for a node that imports or encrypts much data. Only the C2 compiler uses the CPU's
+     * instructions for SHA-256 and AES. It costs other nodes more than it saves.
+     */
+    static List<String> emulatingWithC2(List<String> command) {
+        List<String> wrapped = new ArrayList<>(emulating(command));
+        wrapped.add(wrapped.indexOf("-cp"), "-XX:TieredStopAtLevel=4");
         return wrapped;
     }
 
