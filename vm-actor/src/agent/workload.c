@@ -5,6 +5,7 @@
 #include "console.h"
 #include "folders.h"
 #include "identity.h"
+#include "oom.h"
 #include "poll.h"
 #include "process.h"
 #include "ring.h"
@@ -16,6 +17,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+#define OUT_OF_MEMORY "stardust: the command was killed: out of memory. Raise the limit with --memory"
 
 /* A client that is attached to the main command. */
 struct attach {
@@ -29,6 +32,7 @@ static enum { NONE, RUNNING, EXITED } state;
 static struct process process;
 static bool ended; /* the process has exited, but its pipes may still hold output */
 static int how;    /* wait status */
+static bool out_of_memory;
 static uint64_t console_at;
 
 static void nothing(void *context, short events) {
@@ -41,12 +45,20 @@ static struct attach *attach_at(size_t index) {
     return stream->kind == S_ATTACH ? stream->state : NULL;
 }
 
+static void add_exit(struct fields *fields) {
+    add_status(fields, how);
+    if (out_of_memory) {
+        add_number(fields, T_ERRNO, ENOMEM);
+    }
+}
+
 void workload_start(const struct frame *frame) {
     if (state != NONE) {
         fail(frame->stream, EBUSY, "the main command has already been started since the guest booted");
         return;
     }
     identity_await_keys(); /* The workload may be sshd, which exits if it finds no host keys. */
+    oom_forget();
     struct plan plan;
     if (plan_read(frame, &plan)) {
         if (plan.folder != NULL) {
@@ -75,7 +87,7 @@ void workload_status(const struct frame *frame) {
         add_number(&fields, T_PID, (uint64_t)process.pid);
     }
     if (state == EXITED) {
-        add_status(&fields, how);
+        add_exit(&fields);
     }
     send_fields(F_DONE, frame->stream, &fields);
 }
@@ -120,6 +132,7 @@ void attach_end_input(struct stream *stream) {
 
 void workload_signal(uint32_t signal) {
     if (state == RUNNING && !ended) {
+        oom_forget(); /* An earlier kill of another process must not be blamed for this signal. */
         process_signal(&process, signal);
     }
 }
@@ -184,6 +197,16 @@ static bool take(int fd, bool errors) {
     return true;
 }
 
+/* Appends the cause to the command's standard error, unless that would overwrite undelivered output. */
+static void report_out_of_memory(void) {
+    const char *text = process.terminal ? "\r\n" OUT_OF_MEMORY "\r\n" : OUT_OF_MEMORY "\n";
+    for (size_t left = strlen(text), piece; left > 0 && left <= room(); text += piece, left -= piece) {
+        uint8_t *bytes = ring_room(left, &piece);
+        memcpy(bytes, text, piece);
+        ring_added(piece, !process.terminal);
+    }
+}
+
 static void hand_to_console(void) {
     const uint8_t *bytes;
     bool errors;
@@ -212,7 +235,7 @@ static void hand_to(struct stream *stream) {
     if (state == EXITED && attach->at == ring_end()) {
         struct fields fields;
         fields_begin(&fields);
-        add_status(&fields, how);
+        add_exit(&fields);
         send_fields(F_EXIT, stream->number, &fields);
         attach_close(stream);
     }
@@ -248,6 +271,9 @@ void workload_go_on(void) {
     }
     if (state == RUNNING && ended && process.out < 0 && process.errors < 0) {
         state = EXITED;
+        if (out_of_memory) {
+            report_out_of_memory();
+        }
         close_watched(&process.in);
         abandon_look();
     }
@@ -271,6 +297,7 @@ bool workload_ended(pid_t pid, int status) {
     }
     ended = true;
     how = status;
+    out_of_memory = oom_explains(status);
     return true;
 }
 

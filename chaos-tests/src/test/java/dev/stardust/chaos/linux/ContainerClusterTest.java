@@ -1,8 +1,10 @@
 package dev.stardust.chaos.linux;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
 import dev.stardust.ops.demo.LocalCluster;
 import java.nio.file.Files;
@@ -63,6 +65,27 @@ class ContainerClusterTest {
             assertTrue(first.stream()
                     .noneMatch(process -> process.info().command().orElse("").endsWith("busybox")));
             assertEquals("flushed\n", user.shell("safe", "cat /data/file"));
+        }
+    }
+
+    @Test
+    void hostWithoutNftablesKeepsNothingOfAFailedStartAndRestarts() throws Exception {
+        Path directory = Files.createTempDirectory("stardust-path-");
+        try (ContainerHosts hosts = new ContainerHosts()) {
+            Path path = ContainerRequirements.pathWithout("nft", directory.resolve("bin"));
+            Operator user = hosts.add("env", "PATH=" + path).start();
+            String doctor = user.type("doctor --no-boot").out();
+            assertTrue(doctor.matches("(?s).*warning +containers [^\\n]*cannot find nft.*"), doctor);
+            assertTrue(user.type("run --runtime container --rm box true").err().contains("nftables"));
+            assertFalse(External.run(60, user.at().wrap().apply(List.of("ip", "link")))
+                    .contains("sdbr0"));
+
+            LocalCluster.killNode(user.at());
+            user.nodes().start(user.at());
+            user.nodes().awaitState(user.at(), "member", Operator.LIMIT_MS);
+            user.out("run --runtime container --rm --net none box true");
+        } finally {
+            LocalCluster.deleteTree(directory);
         }
     }
 

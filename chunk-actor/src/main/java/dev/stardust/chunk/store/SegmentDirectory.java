@@ -94,8 +94,9 @@ public enum SegmentDirectory {
         }
         Files.createDirectories(target, OwnerOnly.folder());
         if (!SegmentReader.list(target).isEmpty()) {
-            throw new IOException("cannot use " + target + " for " + this
-                    + ": it has the chunks of another node. Choose another directory, or delete this one");
+            throw new IOException(
+                    "cannot use " + target + " for " + this
+                            + ": it has the chunks of another node. Choose another directory, or delete this one if that node has left its cluster");
         }
         new DirectoryLock(target).close();
         NativeFile.syncDirectory(target);

@@ -22,7 +22,8 @@ public final class KvmProof {
     private KvmProof() {}
 
     /**
-     * Runs the probe process. Blocks for about a second, and kills the probe after 20 seconds.
+     * Runs the probe process. Blocks for about a second. A probe is killed after 20 seconds, and one that timed out is
+     * repeated once.
      *
      * @param folder an existing directory for temporary files
      * @param javaOptions the options for the probe's JVM, without the class path
@@ -36,7 +37,17 @@ public final class KvmProof {
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(javaOptions);
         command.addAll(List.of("-cp", classPath, KvmProof.class.getName(), folder.toString()));
-        return runProbe(command, folder, LIMIT_S);
+        return runPatiently(command, folder, LIMIT_S);
+    }
+
+    /** A node is busiest while it starts, and the result lasts until it restarts. */
+    static KvmSupport runPatiently(List<String> command, Path folder, int limitS) {
+        KvmSupport first = runProbe(command, folder, limitS);
+        if (first.timeoutWarning().isEmpty()) {
+            return first;
+        }
+        KvmSupport second = runProbe(command, folder, limitS);
+        return second.usable() || !first.usable() ? second : first;
     }
 
     /** Runs a command that prints in the format of {@link #main}, with a timeout, and parses its result. */

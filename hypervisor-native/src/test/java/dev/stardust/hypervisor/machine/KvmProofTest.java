@@ -53,6 +53,19 @@ class KvmProofTest {
     }
 
     @Test
+    void probeThatTimedOutIsRepeatedButOneThatFailedIsNot() {
+        String script = "if mkdir \"$0\" 2>/dev/null; then echo \"$1\"; else echo 'true true '; fi";
+        String slow = "true false the probe's guest timed out after 5000 ms";
+        assertEquals(
+                new KvmSupport(true, true, ""),
+                KvmProof.runPatiently(List.of("sh", "-c", script, folder + "/slow", slow), folder, 60));
+        assertEquals(
+                new KvmSupport(true, false, "no cmpxchg16b"),
+                KvmProof.runPatiently(
+                        List.of("sh", "-c", script, folder + "/unfit", "true false no cmpxchg16b"), folder, 60));
+    }
+
+    @Test
     void parsesProbeResult() {
         assertEquals(new KvmSupport(true, true, ""), answer("echo 'true true '"));
         assertEquals(

@@ -160,6 +160,9 @@ final class DoctorCommand implements Callable<Integer> {
             }
         }
         ClusterChecks.ofCluster(cluster).forEach(finding -> add("", finding));
+        if (!cluster.leader().equals(Nodes.NO_LEADER)) {
+            StatusChecks.all(StatusChecks.of(client), data.command("up")).forEach(finding -> add("", finding));
+        }
     }
 
     private void add(String host, Finding finding) {

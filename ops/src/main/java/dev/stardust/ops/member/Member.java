@@ -285,6 +285,11 @@ public final class Member implements AutoCloseable {
         return vms.workers().memory();
     }
 
+    /** Returns why the scheduler places no containers here, as found at the node's start. Internal: not part of the supported API. */
+    public Optional<String> containerProblem() {
+        return catalog.now().find(Kind.HOSTS, identity.hostId()).map(HostEntry::containerProblem);
+    }
+
     /** Returns the hypervisors that are available on this host. */
     public Hypervisors hypervisors() {
         return vms.hypervisors();

@@ -3,7 +3,7 @@ package dev.stardust.ops.member;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.layout.DataLayout;
-import dev.stardust.vm.worker.FileTree;
+import dev.stardust.vm.layout.Leftovers;
 import java.io.IOException;
 import java.nio.file.Path;
 
@@ -27,12 +27,14 @@ public final class StartSpace {
     }
 
     /**
-     * Deletes the Aeron files of the previous process, then checks the free space.
+     * Deletes the Aeron files and other leftovers of the previous process, then checks the free space.
      *
      * @throws ClusterException if too little space is free
      */
     public static void require(Path data) throws IOException {
-        FileTree.delete(aeron(data));
+        Leftovers leftovers = new Leftovers(data);
+        leftovers.retry();
+        leftovers.delete(aeron(data));
         long leftMib = data.toFile().getUsableSpace() >> MIB_SHIFT;
         if (leftMib < NEEDED_MIB) {
             throw new ClusterException(

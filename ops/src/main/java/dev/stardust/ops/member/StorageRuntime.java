@@ -22,6 +22,7 @@ import dev.stardust.vm.actor.FirstReads;
 import dev.stardust.vm.actor.VmDisks;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.layout.Leftovers;
 import dev.stardust.vm.start.BootSets;
 import dev.stardust.vm.start.HostDisks;
 import java.io.IOException;
@@ -65,7 +66,7 @@ final class StorageRuntime {
         TierSettings tierSettings = TierSettings.of(settings.storage());
         store = components.add(tierSettings.openStore(DataLayout.segments(data)).compressing(settings.zstdLevel()));
         EncryptionRuntime.unlock(store, data);
-        DiskFile.removeLeftovers(Member.temporary(settings));
+        new Leftovers(data).delete(Member.temporary(settings), DiskFile::removeLeftovers);
         member.catalog().holdBy(store);
         RingView ring = new RingView();
         components.add(ring.follow(member.registry()));

@@ -152,6 +152,7 @@ final class VmRuntime {
         vmHost.enable(memories);
         storage.machineEvents().onMemorySaved(memories::saved);
         vmHost.lookedAfterBy(new CatalogCare(hostId, member.catalog(), keepers.fence(), keepers.events()), replicas);
+        hypervisors.kvm().timeoutWarning().ifPresent(warning -> keepers.events().add("cluster", "", warning));
         vmHost.removeLeftovers(running);
         vmHost.resume(running);
         components.add(localDisks().deduplicate(member.catalog()));

@@ -66,10 +66,7 @@ final class NodeService implements AutoCloseable {
         encryption.addTo(routes);
         Named self = new Named(settings.name());
         routes.on(Nodes.SELF, call -> CompletableFuture.completedFuture(self()))
-                .on(
-                        Checks.HOST,
-                        call -> runInBackground(() -> HostChecks.inNode(
-                                settings, session.currentMember().map(Member::hypervisors))))
+                .on(Checks.HOST, call -> runInBackground(() -> HostChecks.inNode(settings, session.currentMember())))
                 .on(Nodes.INIT, call -> init(call.is("secure")))
                 .on(Nodes.JOIN, call -> join(call.body()))
                 .on(

@@ -5,6 +5,7 @@ import dev.stardust.cluster.security.Trust;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Checks.Finding;
+import dev.stardust.vm.layout.Leftovers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,7 +34,20 @@ final class DataChecks {
         List<Finding> findings = permissions(Path.of("/dev/shm"));
         findings.add(disk(existingAncestor().toFile().getUsableSpace() >> 20));
         findings.add(certificates(Instant.now()));
+        findings.addAll(leftovers());
         return findings;
+    }
+
+    List<Finding> leftovers() {
+        return new Leftovers(data)
+                .list().stream()
+                        .map(
+                                path -> Finding.warning(
+                                        "leftovers",
+                                        "the node cannot delete the unused " + path,
+                                        "sudo lsattr -aR " + ShellText.quote(path)
+                                                + "  # look for immutable files and mounts; the next start of the node tries again"))
+                        .toList();
     }
 
     private Path existingAncestor() {

@@ -9,6 +9,7 @@ import dev.stardust.hypervisor.machine.KvmSupport;
 import dev.stardust.ops.launch.ProductVersion;
 import dev.stardust.ops.local.FreePorts;
 import dev.stardust.ops.member.HostProbes;
+import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.member.StoredMembership;
 import dev.stardust.ops.resource.Checks;
@@ -16,6 +17,7 @@ import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.container.host.ContainerSupport;
 import dev.stardust.vm.network.firewall.FirewallCheck;
+import dev.stardust.vm.qemu.Programs;
 import dev.stardust.vm.qemu.QemuSupport;
 import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
@@ -47,12 +49,14 @@ public final class HostChecks {
         this.programs = programs;
     }
 
-    /** Checks the host from its node, which has {@code found} its hypervisors only once it is a member. */
-    public static Checks.HostReport inNode(Settings settings, Optional<Hypervisors> found) throws IOException {
+    /** Checks the host from its node, which has probed the host only once it is a member. */
+    public static Checks.HostReport inNode(Settings settings, Optional<Member> member) throws IOException {
         List<Finding> findings = new ArrayList<>();
         if (HostSystem.IS_LINUX) {
             findings.addAll(new HostChecks(settings, HostChecks::output)
-                    .all(found.isPresent() ? found.get() : probe(settings)));
+                    .all(
+                            member.isPresent() ? member.get().hypervisors() : probe(settings),
+                            member.flatMap(Member::containerProblem)));
         }
         findings.add(Finding.ok("ports", "the node listens on " + new NodeConfig(settings).address()));
         return new Checks.HostReport(ProductVersion.text(), System.currentTimeMillis(), findings);
@@ -61,7 +65,7 @@ public final class HostChecks {
     /** Checks the host from a command. If the node is {@code stopped}, its ports must be free. */
     public static List<Finding> outsideNode(NodeConfig config, boolean stopped) throws IOException {
         HostChecks checks = new HostChecks(config.settings(), HostChecks::output);
-        List<Finding> findings = checks.all(probe(config.settings()));
+        List<Finding> findings = checks.all(probe(config.settings()), Optional.empty());
         if (stopped) {
             findings.add(checks.ports());
         }
@@ -74,11 +78,22 @@ public final class HostChecks {
         }
     }
 
-    private List<Finding> all(Hypervisors found) throws IOException {
+    /** @param registered why the host could not run containers when its node started */
+    private List<Finding> all(Hypervisors found, Optional<String> registered) throws IOException {
         List<Finding> findings = new ArrayList<>(List.of(kvm(found, Path.of("/dev/kvm")), qemu(found)));
-        findings.add(containers());
+        RuntimeChecks runtime = new RuntimeChecks(
+                program -> Programs.find(program).isPresent(), stardust("down") + " && " + stardust("up"));
+        boolean bridge = HostProbes.usesBridge(settings);
+        Optional<RuntimeChecks.Defect> nat = runtime.natDefect(
+                bridge,
+                bridge && programs.apply(List.of("nft", "list", "tables")).isPresent());
+        Optional<Finding> noContainers = runtime.containers(ContainerSupport.problem(), registered, nat);
+        findings.add(noContainers.orElseGet(this::containerLimits));
+        findings.add(
+                RuntimeChecks.network(nat, found.kvm().usable(), found.kvm().linux()));
+        findings.add(runtime.imageTools(program -> !Tool.ofSystem(program).equals(program)));
         findings.addAll(new DataChecks(config).all());
-        findings.addAll(firewall(found.kvm().linux() && HostProbes.usesBridge(settings)));
+        findings.addAll(firewall(bridge && (found.kvm().linux() || noContainers.isEmpty())));
         clock().ifPresent(findings::add);
         return findings;
     }
@@ -129,19 +144,14 @@ public final class HostChecks {
         return found.kvm().linux() ? Finding.warning("qemu", why, fix) : Finding.error("qemu", why, fix);
     }
 
-    /** A host without containers is healthy, because they are optional. */
-    private Finding containers() {
+    private Finding containerLimits() {
         return ContainerSupport.warning()
                 .map(
                         text -> Finding.warning(
                                 "containers",
                                 text.replaceFirst("^warning: ([^.]*).*", "$1"),
                                 "echo +cpu +memory +pids | sudo tee /sys/fs/cgroup/cgroup.subtree_control  # with cgroup v1, mount them; then restart the node"))
-                .orElseGet(() -> Finding.ok(
-                        "containers",
-                        ContainerSupport.problem()
-                                .map("not available on this host: "::concat)
-                                .orElse("systemd-nspawn and the cgroup controllers are available")));
+                .orElseGet(() -> Finding.ok("containers", "systemd-nspawn and the cgroup controllers are available"));
     }
 
     Finding ports() {

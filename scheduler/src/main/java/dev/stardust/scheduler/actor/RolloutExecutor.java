@@ -507,8 +507,11 @@ final class RolloutExecutor {
                     step.vm(),
                     ErrorCode.REFUSED,
                     "its host " + picture.hostName(place.host()) + " " + state.words()
-                            + ". Start the node on that host, or discard the VM with 'stardust rm --force " + step.vm()
-                            + "' and deploy again"));
+                            + ". Start the node on that host"
+                            + (state == HostState.STOPPED
+                                    ? ""
+                                    : ". If the host is permanently lost, discard the VM and its disks with 'stardust rm --force "
+                                            + step.vm() + "' and deploy again")));
         });
     }
 

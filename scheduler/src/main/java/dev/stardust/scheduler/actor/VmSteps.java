@@ -346,7 +346,7 @@ final class VmSteps {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "VM " + wanted.spec().name() + " is on " + host + ", but its new host directories are on "
-                            + wanted.host() + ": deploy through the node on " + host + ", or remove the VM first");
+                            + wanted.host() + ": deploy through the node on " + host + ", or give the VM another name");
         }
     }
 

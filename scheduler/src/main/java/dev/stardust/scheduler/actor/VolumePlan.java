@@ -89,7 +89,8 @@ final class VolumePlan {
                     throw new ClusterException(
                             ErrorCode.CONFLICT,
                             "the restore would shrink volume " + volume.name() + " to " + volume.sizeMib()
-                                    + " MiB, but VM " + other + " also uses it: remove that VM first");
+                                    + " MiB, but VM " + other
+                                    + " also uses it. Detach the volume from that VM first with 'stardust device rm'");
                 });
     }
 

@@ -173,7 +173,7 @@ public final class Collector implements AutoCloseable {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
                         "host " + entry.name() + " " + picture.stateOf(host).words()
-                                + ", and garbage collection needs all hosts: start it, or remove it with 'stardust node rm "
+                                + ", and garbage collection needs all hosts. Start its node, or if it is permanently lost, run 'stardust node rm "
                                 + entry.name() + "'");
             }
             if (entry.level() != HostEntry.LEVEL) {

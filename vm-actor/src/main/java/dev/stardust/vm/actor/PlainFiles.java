@@ -9,6 +9,7 @@ import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.vm.catalog.SavedState;
 import dev.stardust.vm.driver.DaxWindow;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.layout.Leftovers;
 import dev.stardust.vm.sleep.SleepImage;
 import dev.stardust.vm.start.WorkerMove;
 import dev.stardust.vm.worker.FileTree;
@@ -119,10 +120,10 @@ public final class PlainFiles {
                 DataLayout.copies(data),
                 DataLayout.uploads(data),
                 DataLayout.aeron(data))) {
-            TemporaryDirectory.remove(DataLayout.onDisk(data, directory));
+            new Leftovers(data).delete(DataLayout.onDisk(data, directory), TemporaryDirectory::remove);
         }
         for (Path export : inEach(DataLayout.workers(DataLayout.ram(data)), "base-*")) {
-            FileTree.delete(export); // The node stopped during a snapshot.
+            new Leftovers(data).delete(export); // The node stopped during a snapshot.
         }
         for (String vm : SleepImage.sleeping(data)) {
             SleepImage.of(data, vm).encrypt();
@@ -140,6 +141,7 @@ public final class PlainFiles {
     public List<String> warnings() throws IOException {
         List<Path> kept = list(data, "abandoned-raft*");
         kept.addAll(list(DataLayout.keys(data), "*.replaced-*"));
+        kept.addAll(new Leftovers(data).list());
         return kept.stream()
                 .sorted()
                 .map(path ->
@@ -170,7 +172,7 @@ public final class PlainFiles {
             leftovers.addAll(inEach(DataLayout.records(data), "move"));
         }
         for (Path leftover : leftovers) {
-            FileTree.delete(leftover);
+            new Leftovers(data).delete(leftover);
         }
     }
 

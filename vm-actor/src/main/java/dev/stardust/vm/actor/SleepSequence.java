@@ -9,6 +9,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.sleep.Hibernation;
+import dev.stardust.vm.start.StateRefusedException;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
 import java.util.List;
@@ -187,7 +188,7 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
     }
 
     private IOException notWoken(VmRecord vm, Exception cause) {
-        String why = Causes.text(cause) + ". Try again, or discard its memory with 'stardust kill " + name + "'";
+        String why = Causes.text(cause) + ". " + wakeAdvice(cause);
         host.persistentMemories().ifPresent(memories -> memories.suspend(name));
         host.hibernation().ports().gate(name).reject();
         guests.agents().vmStopped(name, "cannot wake VM " + name + ": " + why);
@@ -196,6 +197,16 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
                     new VmEvent.StartFailed("it could not wake: " + Causes.text(cause)), reply -> {}));
         }
         return new IOException(why, cause);
+    }
+
+    /** Suggests discarding the memory only if the memory itself may be the cause. */
+    private String wakeAdvice(Exception cause) {
+        if (!host.hibernation().image(name).isValid()) {
+            return "Its saved memory is lost. Run 'stardust start " + name + "' to boot it from its disks";
+        }
+        return Causes.of(cause) instanceof StateRefusedException
+                ? "Try again. If its saved memory is still rejected, discard it with 'stardust kill " + name + "'"
+                : "Its saved memory is kept. Run 'stardust wake " + name + "' when the cause is fixed";
     }
 
     /** A guest that is saved before its main command has started could not serve the connection that wakes it. */

@@ -58,7 +58,11 @@ record VmAdoption(LocalVmHost host, VmRecords records, Workers workers, HotplugH
                 takeOver(record.name(), () -> host.disks().resume(record.spec(), host.folder(record.name())));
             }
         }
-        host.memories().removeLeftovers(inUse);
+        try {
+            host.memories().removeLeftovers(inUse);
+        } catch (IOException e) {
+            LOG.warn("cannot delete an unused memory file: {}", e.toString());
+        }
     }
 
     private void recordGrownDisks(String vm) throws IOException {

@@ -8,12 +8,18 @@ import java.util.List;
  *
  * @param code the exit code, 0 to 255; 128 plus the signal number if a signal killed it, as in a shell
  * @param signal the signal that killed it, or 0
+ * @param outOfMemory whether the kernel killed it for lack of memory; known only for the main command
  */
-public record ExitStatus(int code, int signal) {
+public record ExitStatus(int code, int signal, boolean outOfMemory) {
     static final int MAX_SIGNAL = 64;
 
     private static final int MAX_CODE = 255;
     private static final int BY_SIGNAL = 128;
+    private static final int ENOMEM = 12;
+
+    public ExitStatus(int code, int signal) {
+        this(code, signal, false);
+    }
 
     /** Parses the agent's fields. @throws IOException if they are out of range */
     static ExitStatus of(List<AgentFields.Field> fields) throws IOException {
@@ -22,7 +28,8 @@ public record ExitStatus(int code, int signal) {
         if (signal < 0 || signal > MAX_SIGNAL || code < 0 || code > MAX_CODE) {
             throw new IOException("invalid exit status: code " + code + " and signal " + signal);
         }
-        return signal > 0 ? killed((int) signal) : returned((int) code);
+        ExitStatus status = signal > 0 ? killed((int) signal) : returned((int) code);
+        return new ExitStatus(status.code, status.signal, AgentFields.number(fields, AgentFields.ERRNO, 0) == ENOMEM);
     }
 
     public static ExitStatus returned(int code) {

@@ -8,6 +8,7 @@ import dev.stardust.vm.device.Nic;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.driver.Driver;
 import dev.stardust.vm.guest.GuestAddresses;
+import dev.stardust.vm.network.BusyPorts;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.start.FreePorts;
 import java.io.IOException;
@@ -52,7 +53,7 @@ record NetworkChange(LiveVm vm) {
         if (driver().has(Capability.USER_NETWORK)) {
             FreePorts.require(next.withNetworks(List.of(nic)), vm.host.running());
         }
-        vm.host.networks().attach(next, index, driver());
+        vm.host.networks().attach(next, index, driver(), BusyPorts.FAIL);
         vm.attach(next, () -> configure(index), () -> release(index));
         vm.report("attached " + Shape.network(index) + " (" + address(index).split(",", 2)[0] + ")");
     }

@@ -4,6 +4,7 @@ import dev.stardust.chunk.file.ProcessUser;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -27,6 +28,8 @@ public final class HostNetwork implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HostNetwork.class);
 
     private static final long LINGER_S = 30;
+    private static final long PORT_POLL_MS = 100;
+    private static final int DNS_PORT = 53;
     private static final Path TUN = Path.of("/dev/net/tun");
 
     private final NetworkSettings settings;
@@ -79,11 +82,11 @@ public final class HostNetwork implements AutoCloseable {
         }
     }
 
-    /** Returns a known firewall problem for a VM's networks, or an empty string. Does not block. */
+    /** Returns a known problem with the firewall or a port of a VM's networks, or an empty string. Does not block. */
     public String complaint(String vm) {
         return state.nics().stream()
                 .filter(nic -> nic.vm().equals(vm) && nic.bridge() != null)
-                .map(nic -> firewall.of(nic.bridge()))
+                .flatMap(nic -> Stream.of(ports.warning(nic), firewall.of(nic.bridge())))
                 .filter(complaint -> !complaint.isEmpty())
                 .findFirst()
                 .orElse("");
@@ -120,23 +123,40 @@ public final class HostNetwork implements AutoCloseable {
             return;
         }
         Predicate<GuestNic> over = nic -> !running.contains(nic.vm());
-        state.nics().stream().filter(over.and(nic -> nic.socket() != null)).forEach(PasstNetwork::stop);
+        state.nics().stream()
+                .filter(over.and(nic -> nic.socket() != null))
+                .forEach(nic -> attempt("stop the passt process of VM " + nic.vm(), () -> PasstNetwork.stop(nic)));
         NetworkState left = state.without(over);
         if (state.subnet() != null || state.nics().stream().anyMatch(nic -> nic.tap() != null)) {
             Set<String> kept = left.nics().stream().map(GuestNic::tap).collect(Collectors.toSet());
-            deleteTaps(tapsOnHost().filter(name -> !kept.contains(name)).toList());
+            attempt(
+                    "remove unused tap devices",
+                    () -> deleteTaps(
+                            tapsOnHost().filter(name -> !kept.contains(name)).toList()));
         }
-        saveState(left);
+        state = left;
+        attempt("record the removed networks", () -> saveState(left));
         if (!left.behindNat().isEmpty()) {
-            nat.make(HostLinks.bridges(runner), Subnet.parse(state.subnet()), state.behindNat());
-            madeNat();
-            left.behindNat().forEach(this::openPortsAgain);
+            left.behindNat().forEach(ports::openOnce);
+            left.behindNat().stream()
+                    .map(ports::warning)
+                    .filter(text -> !text.isEmpty())
+                    .forEach(LOG::warn);
+            attempt("restore the NAT bridge of the running VMs", () -> {
+                nat.make(HostLinks.bridges(runner), Subnet.parse(state.subnet()), state.behindNat());
+                madeNat();
+            });
         }
         removeUnusedNat();
     }
 
-    private void openPortsAgain(GuestNic nic) {
-        ports.open(nic, false); // The VM is already running, so a failure is only logged.
+    /** Runs a step whose failure must not stop the node or the removal of a VM. */
+    private static void attempt(String what, Runnable step) {
+        try {
+            step.run();
+        } catch (NetworkException e) {
+            LOG.warn("cannot {}: {}", what, e.getMessage());
+        }
     }
 
     /**
@@ -144,16 +164,30 @@ public final class HostNetwork implements AutoCloseable {
      *
      * @param index the position among the VM's interfaces
      * @param wantedAddress the IPv4 address of a migrated guest, which is reused if it is free; or null
-     * @throws NetworkException with advice for the user; nothing is left behind
+     * @throws NetworkException with advice for the user, also if a published port is in use; nothing is left behind
      */
-    public synchronized GuestNic attach(String vm, int index, NicSpec spec, String wantedAddress) {
+    public GuestNic attach(String vm, int index, NicSpec spec, String wantedAddress) {
+        return attach(vm, index, spec, wantedAddress, BusyPorts.FAIL);
+    }
+
+    /** Like the other {@code attach}, with a choice for ports in use. Internal: not part of the supported API. */
+    public synchronized GuestNic attach(String vm, int index, NicSpec spec, String wantedAddress, BusyPorts busy) {
         Optional<GuestNic> known =
                 state.nics().stream().filter(isNic(vm, index)).findFirst();
         if (known.isPresent()) {
             if (known.get().socket() != null) {
-                startPasst(known.get()); // The previous passt exited with the previous machine.
+                startPasst(known.get(), busy); // The previous passt exited with the previous machine.
             } else if (known.get().behindNat()) {
-                openPortsAgain(known.get());
+                boolean closed = !ports.isOpen(known.get());
+                try {
+                    openPorts(known.get(), busy);
+                } catch (NetworkException e) {
+                    closePorts(vm);
+                    throw e;
+                }
+                if (closed && !known.get().ports().isEmpty()) {
+                    nat.installRules(Subnet.parse(state.subnet()), state.behindNat());
+                }
             }
             return known.get();
         }
@@ -162,7 +196,7 @@ public final class HostNetwork implements AutoCloseable {
             GuestNic nic =
                     PasstNetwork.nic(settings.passtFolder(), vm, index, spec, mac(vm, index, spec), wantedAddress);
             saveState(state.with(nic));
-            startPasst(nic);
+            startPasst(nic, busy);
             return nic;
         }
         if (spec.bridge() != null && !HostLinks.bridges(runner).has(spec.bridge())) {
@@ -174,13 +208,13 @@ public final class HostNetwork implements AutoCloseable {
         saveState(state.with(nic));
         try {
             if (nic.behindNat()) {
+                openPorts(nic, busy);
                 prepareNat(nic);
             }
             if (kept) {
                 firewall.check(nic.bridge(), nic.behindNat());
             }
             createTap(nic);
-            ports.open(nic, true);
             return nic;
         } catch (NetworkException e) {
             natMade = false; // The bridge may have been deleted, so recreate it for the next VM.
@@ -190,6 +224,49 @@ public final class HostNetwork implements AutoCloseable {
                 e.addSuppressed(again);
             }
             throw e;
+        }
+    }
+
+    private void openPorts(GuestNic nic, BusyPorts busy) {
+        ports.openOnce(nic);
+        if (busy == BusyPorts.FAIL) {
+            reopenPorts(nic);
+            ports.requireComplete(nic);
+        } else if (busy == BusyPorts.WAIT) {
+            awaitPorts(nic);
+        }
+    }
+
+    private void reopenPorts(GuestNic nic) {
+        if (ports.reopen(nic) && natMade) {
+            nat.installRules(Subnet.parse(state.subnet()), state.behindNat());
+        }
+    }
+
+    /** Returns the ports of a stopped VM on the NAT bridge to the host. Internal: not part of the supported API. */
+    public void closePorts(String vm) {
+        for (GuestNic nic : state.behindNat()) {
+            if (nic.vm().equals(vm) && !nic.ports().isEmpty()) {
+                closePorts(nic);
+            }
+        }
+    }
+
+    private synchronized void closePorts(GuestNic nic) {
+        if (ports.isOpen(nic)) {
+            ports.close(nic);
+            attempt(
+                    "remove the NAT rules of VM " + nic.vm(),
+                    () -> nat.installRules(Subnet.parse(state.subnet()), state.behindNat()));
+        }
+    }
+
+    /** Polls until the ports are open or the interface is removed. */
+    private synchronized void awaitPorts(GuestNic nic) {
+        attempt("publish the ports of VM " + nic.vm(), () -> reopenPorts(nic));
+        if (!ports.isComplete(nic)) {
+            CompletableFuture.delayedExecutor(PORT_POLL_MS, TimeUnit.MILLISECONDS)
+                    .execute(() -> awaitPorts(nic));
         }
     }
 
@@ -209,16 +286,12 @@ public final class HostNetwork implements AutoCloseable {
         List<GuestNic> wanted = state.nics().stream()
                 .filter(nic -> nic.tap() != null && vms.contains(nic.vm()))
                 .toList();
-        List<String> present = wanted.isEmpty() ? List.of() : tapsOnHost().toList();
-        for (GuestNic nic : wanted) {
-            try {
-                if (!present.contains(nic.tap())) {
-                    createTap(nic);
-                }
-            } catch (NetworkException e) {
-                LOG.warn("cannot restore the network of VM {}: {}", nic.vm(), e.getMessage());
-            }
-        }
+        attempt("restore the networks of sleeping VMs", () -> {
+            List<String> present = wanted.isEmpty() ? List.of() : tapsOnHost().toList();
+            wanted.stream()
+                    .filter(nic -> !present.contains(nic.tap()))
+                    .forEach(nic -> attempt("restore the network of VM " + nic.vm(), () -> createTap(nic)));
+        });
     }
 
     public PortRelays relays() {
@@ -263,9 +336,22 @@ public final class HostNetwork implements AutoCloseable {
         }
     }
 
-    private void startPasst(GuestNic nic) {
+    /** passt may ignore a port that it cannot open, and shares a UDP port with its owner, so the ports are probed first. */
+    private void startPasst(GuestNic nic, BusyPorts busy) {
         try {
-            PasstNetwork.start(nic.withPorts(relays.inner(nic.vm(), nic.ports())), runner);
+            PasstNetwork.stop(nic);
+            List<PortForward> usable = new ArrayList<>();
+            for (PortForward port : relays.inner(nic.vm(), nic.ports())) {
+                Optional<String> why = BusyPorts.probe(port, BusyPorts.address(port));
+                if (why.isEmpty() || busy == BusyPorts.WAIT) {
+                    usable.add(port);
+                } else if (busy == BusyPorts.FAIL) {
+                    throw BusyPorts.refusal(nic.vm(), port, why.get());
+                } else {
+                    LOG.warn("{}", BusyPorts.describe(nic.vm(), port, why.get()));
+                }
+            }
+            PasstNetwork.start(nic.withPorts(usable), runner);
         } catch (NetworkException e) {
             remove(isNic(nic.vm(), nic.index()));
             throw e;
@@ -345,25 +431,24 @@ public final class HostNetwork implements AutoCloseable {
     private synchronized void stopLingering(int periods) {
         if (lingering > 0) {
             lingering -= periods;
-            try {
-                removeUnusedNat();
-            } catch (NetworkException e) {
-                LOG.warn("cannot remove the unused NAT bridge: {}", e.getMessage());
-            }
+            removeUnusedNat();
         }
     }
 
+    /** After a failure the state file keeps the resources, so that the next removal or start of the node tries again. */
     private void removeUnusedNat() {
         if (lingers()) {
             return;
         }
-        deleteTaps(List.copyOf(spareTaps));
+        attempt("remove unused tap devices", () -> deleteTaps(List.copyOf(spareTaps)));
         spareTaps.clear();
         if (state.subnet() != null && state.behindNat().isEmpty()) {
             natMade = false;
             stopGuard();
-            nat.remove(HostLinks.bridges(runner), state.forwardingBefore());
-            saveState(state.withoutNat());
+            attempt("remove the unused NAT bridge and its rules", () -> {
+                nat.remove(HostLinks.bridges(runner), state.forwardingBefore());
+                saveState(state.withoutNat());
+            });
         }
     }
 
@@ -395,7 +480,16 @@ public final class HostNetwork implements AutoCloseable {
     }
 
     private GuestNic natNic(String vm, int index, NicSpec spec, String wantedAddress) {
+        for (PortForward port : spec.ports()) {
+            if (settings.dhcp() && port.everywhere() && port.hostPort() == DNS_PORT) {
+                throw new NetworkException(
+                        BusyPorts.describe(vm, port, "the guests' DNS server uses it on the NAT bridge")
+                                + ". Publish it on one address of the host: ADDRESS:" + DNS_PORT + ":"
+                                + port.guestPort() + (port.isUdp() ? "/udp" : ""));
+            }
+        }
         if (state.subnet() == null) {
+            nat.requireNftables();
             saveState(state.withNat(nat.chooseSubnet(), nat.forwarding()));
         }
         Subnet subnet = Subnet.parse(state.subnet());

@@ -5,21 +5,23 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.NetworkInterface;
-import java.net.SocketException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Relays published ports from the host's loopback addresses to guests on the NAT bridge, in user space.
+ * Listens on the published ports of guests on the NAT bridge. A NAT rule would silently take a port from a program of
+ * the host, so the kernel forwards only ports that this class holds.
  *
- * <p>The kernel forwards loopback traffic only with {@code route_localnet}. That setting would expose the host's
+ * <p>Loopback traffic is relayed in user space. The kernel forwards loopback traffic only with {@code route_localnet}. That setting would expose the host's
  * loopback services to guests whenever the firewall rules are flushed.
  */
 final class HostPorts implements AutoCloseable {
@@ -28,6 +30,9 @@ final class HostPorts implements AutoCloseable {
     private static final long REST_MS = 10;
 
     private final Map<GuestNic, List<Closeable>> relays = new HashMap<>();
+
+    /** The ports that could not be opened, with the reason. */
+    private final Map<GuestNic, Map<PortForward, String>> unpublished = new HashMap<>();
 
     /** The relays at the gateway's address, which receive the traffic from other hosts while a VM sleeps. */
     private final Map<GuestNic, Map<PortForward, Integer>> detours = new HashMap<>();
@@ -39,40 +44,64 @@ final class HostPorts implements AutoCloseable {
         this.gates = gates;
     }
 
-    /**
-     * Opens the ports of one interface.
-     *
-     * @param all whether failing to open a port with an explicit address is an error; other failures are only
-     *     logged
-     * @throws NetworkException on such an error; no port stays open
-     */
-    synchronized void open(GuestNic nic, boolean all) {
-        if (relays.containsKey(nic)) {
-            return;
+    /** Opens the ports of an interface unless that has been tried before. A port that is busy stays unpublished. */
+    synchronized void openOnce(GuestNic nic) {
+        if (relays.putIfAbsent(nic, new ArrayList<>()) == null) {
+            Map<PortForward, String> failed = new LinkedHashMap<>();
+            nic.ports().forEach(port -> open(nic, port).ifPresent(why -> failed.put(port, why)));
+            unpublished.put(nic, failed);
         }
-        List<Closeable> opened = new ArrayList<>();
-        relays.put(nic, opened);
-        for (PortForward port : nic.ports()) {
-            String address = port.everywhere() ? "127.0.0.1" : port.address();
-            try {
-                if (port.everywhere() || port.onlyLoopback()) {
-                    InetSocketAddress at = new InetSocketAddress(address, port.hostPort());
-                    opened.add(relay(nic, port, at));
-                } else if (NetworkInterface.getByInetAddress(InetAddress.getByName(address)) == null) {
-                    // nftables forwards these ports and would accept any address, so validate it here.
-                    throw new SocketException("this host has no such address");
-                }
-            } catch (IOException e) {
-                String what = "cannot publish port " + port.hostPort() + " at " + address + " for VM " + nic.vm() + ": "
-                        + e.getMessage();
-                if (all && port.address() != null) {
-                    close(nic);
-                    throw new NetworkException(
-                            what + ": choose another port or address, or stop the program that uses it", e);
-                }
-                LOG.warn("{}; the VM's other ports are not affected", what);
+    }
+
+    /** Tries the unpublished ports of an interface again. Returns whether any has opened. */
+    synchronized boolean reopen(GuestNic nic) {
+        return !isComplete(nic)
+                && unpublished.get(nic).keySet().removeIf(port -> open(nic, port)
+                        .isEmpty());
+    }
+
+    /** Returns why the port could not be opened, or empty. */
+    private Optional<String> open(GuestNic nic, PortForward port) {
+        try {
+            InetAddress address = InetAddress.getByName(BusyPorts.address(port));
+            if (!port.everywhere() && !port.onlyLoopback() && NetworkInterface.getByInetAddress(address) == null) {
+                return Optional.of("this host has no such address");
             }
+            relays.get(nic).add(relay(nic, port, new InetSocketAddress(address, port.hostPort())));
+            return Optional.empty();
+        } catch (IOException e) {
+            return Optional.of(e.getMessage());
         }
+    }
+
+    /** Whether the interface has been opened and not closed since. */
+    synchronized boolean isOpen(GuestNic nic) {
+        return unpublished.containsKey(nic);
+    }
+
+    synchronized boolean isComplete(GuestNic nic) {
+        return unpublished.getOrDefault(nic, Map.of()).isEmpty();
+    }
+
+    /** Whether the kernel may forward the port. */
+    synchronized boolean isPublished(GuestNic nic, PortForward port) {
+        return isOpen(nic) && !unpublished.get(nic).containsKey(port);
+    }
+
+    /** @throws NetworkException if a port of the interface is unpublished */
+    synchronized void requireComplete(GuestNic nic) {
+        unpublished.getOrDefault(nic, Map.of()).forEach((port, why) -> {
+            throw BusyPorts.refusal(nic.vm(), port, why);
+        });
+    }
+
+    /** Returns a warning about an unpublished port of the interface, or an empty string. */
+    synchronized String warning(GuestNic nic) {
+        return unpublished.getOrDefault(nic, Map.of()).entrySet().stream()
+                .map(port -> BusyPorts.describe(nic.vm(), port.getKey(), port.getValue())
+                        + ". Make the port available, and run 'stardust restart " + nic.vm() + "'")
+                .findFirst()
+                .orElse("");
     }
 
     private Relay relay(GuestNic nic, PortForward port, InetSocketAddress at) throws IOException {
@@ -85,7 +114,7 @@ final class HostPorts implements AutoCloseable {
         if (!on) {
             return diverted.remove(nic); // The relays stay open for the connections that use them.
         }
-        open(nic, false);
+        openOnce(nic);
         Map<PortForward, Integer> known = detours.computeIfAbsent(nic, first -> new HashMap<>());
         for (PortForward port : nic.ports()) {
             if (!port.onlyLoopback() && !known.containsKey(port)) {
@@ -107,6 +136,7 @@ final class HostPorts implements AutoCloseable {
     synchronized void close(GuestNic nic) {
         diverted.remove(nic);
         detours.remove(nic);
+        unpublished.remove(nic);
         for (Closeable relay : relays.getOrDefault(nic, List.of())) {
             try {
                 relay.close();

@@ -1,5 +1,6 @@
 package dev.stardust.vm.network;
 
+import java.util.ArrayList;
 import java.util.List;
 
 /**
@@ -82,7 +83,14 @@ final class NatNetwork {
 
     /** Existing connections survive, because connection tracking is independent of the rules. */
     void installRules(Subnet subnet, List<GuestNic> nics) {
-        runner.run(List.of("nft", "-f", "-"), NatRules.install(settings.bridge(), subnet, nics, relays));
+        runner.run(
+                List.of("nft", "-f", "-"),
+                NatRules.install(settings.bridge(), subnet, nics, relays, relays::isPublished));
+    }
+
+    /** Fails before anything is created if the host lacks nftables. */
+    void requireNftables() {
+        runner.run("nft", "list", "tables");
     }
 
     boolean hasRules() {
@@ -93,6 +101,8 @@ final class NatNetwork {
     /**
      * Removes whatever remains of the resources that {@link #make} created. Does nothing if the bridge belongs to
      * someone else.
+     *
+     * @throws NetworkException the first failure, after all other resources have been removed
      */
     void remove(HostLinks bridges, String forwardingBefore) {
         String bridge = settings.bridge();
@@ -100,14 +110,26 @@ final class NatNetwork {
         if (present && !isOurs(bridges.link(bridge))) {
             return;
         }
-        dnsmasq.stop();
-        runner.run(List.of("nft", "-f", "-"), NatRules.remove(bridge));
+        List<Runnable> steps = new ArrayList<>();
+        steps.add(dnsmasq::stop);
+        steps.add(() -> runner.run(List.of("nft", "-f", "-"), NatRules.remove(bridge)));
         if (present) {
             // If the bridge is gone, as after a reboot, the current forwarding setting is not ours to restore.
             if (!forwardingBefore.equals("1")) {
-                runner.run("sysctl", "-q", "-w", FORWARDING + "=" + forwardingBefore);
+                steps.add(() -> runner.run("sysctl", "-q", "-w", FORWARDING + "=" + forwardingBefore));
             }
-            runner.run("ip", "link", "delete", "dev", bridge);
+            steps.add(() -> runner.run("ip", "link", "delete", "dev", bridge));
+        }
+        List<NetworkException> failures = new ArrayList<>();
+        for (Runnable step : steps) {
+            try {
+                step.run();
+            } catch (NetworkException e) {
+                failures.add(e);
+            }
+        }
+        if (!failures.isEmpty()) {
+            throw failures.get(0);
         }
     }
 

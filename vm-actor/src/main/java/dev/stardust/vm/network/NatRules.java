@@ -1,6 +1,7 @@
 package dev.stardust.vm.network;
 
 import java.util.List;
+import java.util.function.BiPredicate;
 
 /**
  * Generates the {@code nft -f} script that atomically replaces a node's NAT table. Guests can reach whatever the host
@@ -13,8 +14,14 @@ final class NatRules {
         return "stardust_" + bridge;
     }
 
-    static String install(String bridge, Subnet subnet, List<GuestNic> nics, HostPorts relays) {
-        String ports = ports(nics, relays);
+    /** @param published whether a port may be forwarded */
+    static String install(
+            String bridge,
+            Subnet subnet,
+            List<GuestNic> nics,
+            HostPorts relays,
+            BiPredicate<GuestNic, PortForward> published) {
+        String ports = ports(nics, relays, published);
         return remove(bridge)
                 + """
                 table ip %s {
@@ -56,12 +63,15 @@ final class NatRules {
                                 bridge);
     }
 
-    private static String ports(List<GuestNic> nics, HostPorts relays) {
+    private static String ports(List<GuestNic> nics, HostPorts relays, BiPredicate<GuestNic, PortForward> published) {
         StringBuilder text = new StringBuilder();
         for (GuestNic nic : nics) {
             for (PortForward port : nic.ports()) {
                 if (port.onlyLoopback()) {
                     continue; // The kernel cannot forward loopback traffic safely; see HostPorts.
+                }
+                if (!published.test(nic, port)) {
+                    continue;
                 }
                 text.append("    ip daddr ")
                         .append(port.everywhere() ? "!= 127.0.0.0/8 fib daddr type local" : port.address())

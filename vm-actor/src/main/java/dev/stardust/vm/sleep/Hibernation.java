@@ -11,6 +11,7 @@ import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.start.MachineRequests;
 import dev.stardust.vm.start.PlacedVm;
 import dev.stardust.vm.start.SavedMemories;
+import dev.stardust.vm.start.StateRefusedException;
 import dev.stardust.vm.start.WorkerMove;
 import dev.stardust.vm.worker.CreateMachine;
 import dev.stardust.vm.worker.FileTree;
@@ -22,6 +23,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.slf4j.Logger;
@@ -121,11 +123,24 @@ public record Hibernation(
         }
     }
 
-    /** Returns a running machine that {@code create} has made. After a failure there is none, and the image is usually still valid. */
+    /**
+     * Returns a running machine that {@code create} has made. After a failure there is none, and the image is usually
+     * still valid.
+     *
+     * @throws StateRefusedException if the image itself may be the cause
+     */
     public RemoteMachine wake(PlacedVm vm, Function<StartSource, CompletionStage<RemoteMachine>> create)
             throws IOException {
         SleepImage image = image(vm.name());
-        image.requireOf(owner(vm));
+        Optional<String> unavailable = ports.hypervisors().whyUnavailable(vm.spec());
+        if (unavailable.isPresent()) {
+            throw new IOException(unavailable.get());
+        }
+        try {
+            image.requireOf(owner(vm));
+        } catch (IOException e) {
+            throw new StateRefusedException(e);
+        }
         settle(vm.spec());
         Optional<SavedState> origin = SavedState.of(vm.spec());
         String base = origin.isEmpty() ? null : memories.memory(origin.get()); // A later migration compares with it.
@@ -140,6 +155,8 @@ public record Hibernation(
             image.linkInto(exchange);
             try {
                 ask(machine, SleepOps.LOAD, new MoveOps.Location(exchange.toString(), base));
+            } catch (CompletionException e) {
+                throw new StateRefusedException(e);
             } finally {
                 FileTree.delete(exchange);
             }

@@ -110,10 +110,11 @@ public record SleepPorts(HostNetwork network, HypervisorChoice hypervisors) {
         }
     }
 
-    /** Closes the relayed ports of a VM that has stopped. */
+    /** Closes the ports of a VM that has stopped. */
     void close(String vm) {
         network.relays().retain(vm, List.of());
         gate(vm).reject();
+        network.closePorts(vm);
         release(vm);
     }
 }

@@ -4,19 +4,18 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.device.Nic;
+import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.network.BusyPorts;
 import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
-import java.net.BindException;
-import java.net.InetSocketAddress;
-import java.net.StandardProtocolFamily;
-import java.nio.channels.DatagramChannel;
-import java.nio.channels.NetworkChannel;
-import java.nio.channels.ServerSocketChannel;
 import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
 
 /**
- * Checks that the published ports of a VM on QEMU are free before the VM starts. QEMU adds the port forwards of a
- * restored VM only after it has resumed, so without this check the VM would run without them.
+ * Checks that the published ports of a VM are free before the VM starts. A VM that QEMU restores and
+ * a VM that migrates get their ports only after they have resumed, so without this check the VM would run without them.
  *
  * <p>Internal: not part of the supported API.
  */
@@ -35,18 +34,26 @@ public final class FreePorts {
      * @throws ClusterException CONFLICT if a port is taken; the message names the VM that has it, if any
      */
     public static void require(ResolvedSpec vm, RunningVms others) throws IOException {
+        require(vm, Nic::hostAddress, others);
+    }
+
+    /** Checks the ports of a VM that is about to migrate to this host, on any kind of network. */
+    public static void requireForMigration(ResolvedSpec vm, Hypervisor hypervisor, RunningVms others)
+            throws IOException {
+        require(vm, hypervisor.has(Capability.USER_NETWORK) ? Nic::hostAddress : BusyPorts::address, others);
+    }
+
+    private static void require(ResolvedSpec vm, Function<PortForward, String> addresses, RunningVms others)
+            throws IOException {
         for (PortForward port : vm.hostPorts()) {
-            String address = Nic.hostAddress(port);
-            try (NetworkChannel tried = port.isUdp()
-                    ? DatagramChannel.open(StandardProtocolFamily.INET)
-                    : ServerSocketChannel.open(StandardProtocolFamily.INET)) {
-                tried.bind(new InetSocketAddress(address, port.hostPort()));
-            } catch (BindException e) {
+            String address = addresses.apply(port);
+            Optional<String> busy = BusyPorts.probe(port, address);
+            if (busy.isPresent()) {
                 String why = others.specs().stream()
                         .filter(other -> other.hostPorts().stream().anyMatch(port::collides))
                         .map(other -> "is already published for VM " + other.name())
                         .findFirst()
-                        .orElse("cannot be opened on " + address + " (" + e.getMessage() + ")");
+                        .orElse("cannot be opened on " + address + " (" + busy.get() + ")");
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
                         "port " + port.hostPort() + " of this host " + why + ": choose another port");

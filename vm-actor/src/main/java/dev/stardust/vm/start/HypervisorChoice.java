@@ -14,6 +14,8 @@ import dev.stardust.vm.spec.StoredBootFile;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
 
 /**
  * Chooses the hypervisor for each VM among those that this host can use.
@@ -22,14 +24,28 @@ import java.util.Locale;
  *
  * @param kvm which guests the host's KVM can run
  * @param qemu whether QEMU is available, and with which accelerator
+ * @param inherited the choices under which guests of an earlier node process started; see {@link HypervisorHistory}
  */
-public record HypervisorChoice(KvmSupport kvm, QemuSupport qemu) {
+public record HypervisorChoice(KvmSupport kvm, QemuSupport qemu, Map<String, HypervisorChoice> inherited) {
+    /** Creates the choice of a host without earlier guests. */
+    public HypervisorChoice(KvmSupport kvm, QemuSupport qemu) {
+        this(kvm, qemu, Map.of());
+    }
+
+    private HypervisorChoice of(ResolvedSpec spec) {
+        return inherited.getOrDefault(spec.name(), this);
+    }
+
     /**
      * Chooses the hypervisor for a VM on this host.
      *
      * @throws IllegalStateException with advice for the user if none can run the VM
      */
     public Hypervisor choose(ResolvedSpec spec) {
+        return of(spec).chooseAvailable(spec);
+    }
+
+    private Hypervisor chooseAvailable(ResolvedSpec spec) {
         Hypervisor chosen = spec.hypervisor();
         if (chosen == Hypervisor.AUTO) {
             boolean best = isLinux(spec) ? kvm.linux() : kvm.usable();
@@ -54,10 +70,32 @@ public record HypervisorChoice(KvmSupport kvm, QemuSupport qemu) {
         try {
             return choose(spec) != Hypervisor.QEMU
                     ? choose(spec).label()
-                    : "qemu/" + qemu.accelerator().name().toLowerCase(Locale.ROOT);
+                    : "qemu/" + accelerator(spec).name().toLowerCase(Locale.ROOT);
         } catch (IllegalStateException e) {
             return "";
         }
+    }
+
+    /** Returns why this node cannot create a machine for a guest that started before it did, with the remedy. */
+    public Optional<String> whyUnavailable(ResolvedSpec spec) {
+        Hypervisor needed = choose(spec);
+        if (needed == Hypervisor.QEMU && !qemu.usable()) {
+            return Optional.of("it was started on QEMU, which this node lacks (" + qemu.why()
+                    + "). Restart the node with QEMU available");
+        }
+        boolean needsKvm = needed == Hypervisor.KVM
+                || (accelerator(spec) == Accelerator.KVM && qemu.accelerator() != Accelerator.KVM);
+        return needsKvm && !kvm.usable()
+                ? Optional.of("it was started on KVM, which this node lacks (" + kvm.why() + "). Restart the node "
+                        + (kvm.timeoutWarning().isPresent() ? "when the host is less busy" : "with KVM available"))
+                : Optional.empty();
+    }
+
+    /** Returns a warning if the VM is emulated only because the KVM probe timed out. */
+    Optional<String> fallbackWarning(ResolvedSpec spec) {
+        return kvm.timeoutWarning()
+                .filter(warning -> spec.hypervisor() == Hypervisor.AUTO && qemu.usable() && emulates(spec))
+                .map(warning -> "warning: it runs on QEMU's slow emulation, because " + warning);
     }
 
     /** Returns whether the guest may be Linux, which needs more KVM features than small kernels do. */
@@ -76,7 +114,7 @@ public record HypervisorChoice(KvmSupport kvm, QemuSupport qemu) {
 
     /** Returns the accelerator of a VM on QEMU, or null for Stardust's own VMM. */
     Accelerator accelerator(ResolvedSpec spec) {
-        return choose(spec) == Hypervisor.QEMU ? qemu.accelerator() : null;
+        return choose(spec) == Hypervisor.QEMU ? of(spec).qemu.accelerator() : null;
     }
 
     /**
@@ -85,7 +123,7 @@ public record HypervisorChoice(KvmSupport kvm, QemuSupport qemu) {
      */
     String machine(ResolvedSpec spec) throws IOException {
         // Boots cached under the name "kvm" saw an invariant TSC, and are not reused.
-        String type = accelerator(spec) == null ? "kvm-2" : qemu.machine();
+        String type = accelerator(spec) == null ? "kvm-2" : of(spec).qemu.machine();
         return emulates(spec) ? type : type + "/" + System.getProperty("os.version") + "/" + HostFacts.HERE.processor();
     }
 

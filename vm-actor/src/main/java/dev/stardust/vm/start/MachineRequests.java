@@ -18,6 +18,7 @@ import dev.stardust.vm.driver.Driver;
 import dev.stardust.vm.folder.HostFolders;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.memory.Ksm;
+import dev.stardust.vm.network.BusyPorts;
 import dev.stardust.vm.persistence.PersistentDevice;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Hardware;
@@ -111,7 +112,7 @@ public final class MachineRequests {
         }
         networks.retain(spec);
         for (int index : spec.attachedNetworks()) {
-            networks.attach(spec, index, driver);
+            networks.attach(spec, index, driver, busyPorts(source));
         }
         if (driver.has(Capability.HOST_KERNEL)) {
             return request(vm, null, null, disks.prepare(spec, folder), null, devices(spec), "", false);
@@ -133,6 +134,13 @@ public final class MachineRequests {
             folders.stop(folder);
             throw e;
         }
+    }
+
+    /** The ports of a VM that arrives from another machine have been checked before. */
+    private static BusyPorts busyPorts(StartSource source) {
+        return source instanceof StartSource.IncomingMigration
+                ? BusyPorts.WAIT
+                : source.continuesGuest() ? BusyPorts.SKIP : BusyPorts.FAIL;
     }
 
     private String firstAddress(ResolvedSpec spec) {

@@ -1,5 +1,6 @@
 package dev.stardust.vm.start;
 
+import dev.stardust.vm.layout.Leftovers;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -49,7 +50,7 @@ public final class SpareLinks {
                 if (Files.isSymbolicLink(link) && Files.exists(link)) {
                     links.put(Files.readSymbolicLink(link).toString(), link);
                 } else if (Files.isSymbolicLink(link)) {
-                    Files.deleteIfExists(link);
+                    new Leftovers(vms.getParent()).delete(link, Files::deleteIfExists);
                 }
             }
         }

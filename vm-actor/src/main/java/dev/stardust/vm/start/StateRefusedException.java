@@ -10,7 +10,7 @@ import dev.stardust.cluster.protocol.Causes;
 public final class StateRefusedException extends RuntimeException {
     private static final long serialVersionUID = 1;
 
-    StateRefusedException(Throwable why) {
+    public StateRefusedException(Throwable why) {
         super(Causes.text(why), why);
     }
 }

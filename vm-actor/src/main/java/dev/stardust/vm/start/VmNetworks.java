@@ -6,6 +6,7 @@ import dev.stardust.vm.device.Nic;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.driver.Driver;
 import dev.stardust.vm.guest.GuestAddresses;
+import dev.stardust.vm.network.BusyPorts;
 import dev.stardust.vm.network.GuestNic;
 import dev.stardust.vm.network.HostNetwork;
 import dev.stardust.vm.spec.Shape;
@@ -29,7 +30,7 @@ public final class VmNetworks {
     }
 
     /** Creates the host's side of an interface, unless the driver provides it. */
-    public void attach(ResolvedSpec spec, int index, Driver driver) throws IOException {
+    public void attach(ResolvedSpec spec, int index, Driver driver, BusyPorts busy) throws IOException {
         ResolvedSpec.Nic nic = spec.networks().get(index);
         if (nic.limitMbits() != 0 && !driver.has(Capability.NETWORK_LIMITS)) {
             throw new IOException(
@@ -37,7 +38,7 @@ public final class VmNetworks {
                             + " has a network bandwidth limit, which QEMU does not support. Remove the limit, or run the VM on KVM");
         }
         if (!isUserNetwork(nic, driver)) {
-            network.attach(spec.name(), index, nic.wanted(), nic.address());
+            network.attach(spec.name(), index, nic.wanted(), nic.address(), busy);
         }
         if (driver.has(Capability.HOST_KERNEL)) {
             network.linger();

@@ -154,8 +154,8 @@ final class WorkerServer implements AutoCloseable {
                         WorkerException.Code.VERSION,
                         "worker " + self.id() + " uses protocol version " + Protocol.VERSION + ", but the node uses "
                                 + protocol
-                                + ": stop the worker's VMs with the Stardust version that started them, or kill process "
-                                + self.pid());
+                                + ": stop the worker's VMs with the Stardust version that started them. Killing process "
+                                + self.pid() + " also works, but its VMs lose their memory and unsaved writes");
             }
             Protocol.Hello hello = WorkerCodec.fromTree(request.body(), Protocol.Hello.class);
             own(new Owner(hello.nodeId(), hello.clusterUuid()));

@@ -17,8 +17,15 @@ import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.start.HypervisorChoice;
+import dev.stardust.vm.start.HypervisorHistory;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -63,6 +70,62 @@ class HypervisorsTest {
                 wanted,
                 guest == Guest.IMAGE ? new ImageLinux(FILE, null, null, "/dev/vda", "ext4", "agent", "") : null,
                 null);
+    }
+
+    @TempDir
+    Path data;
+
+    private HypervisorHistory startNode(Hypervisors found) {
+        HypervisorHistory history = new HypervisorHistory(data, found.choice());
+        history.load(Set.of("a"));
+        return history;
+    }
+
+    private static Hypervisors afterTimeout() {
+        return new Hypervisors(
+                KvmSupport.none("the KVM probe timed out after 20 s"),
+                host("none", true).qemu());
+    }
+
+    @Test
+    void guestStaysOnKvmWhileItsNodeLacksKvm() {
+        ResolvedSpec vm = vm(Guest.IMAGE, Hypervisor.AUTO);
+        startNode(host("whole", true));
+        for (int restart = 0; restart < 2; restart++) {
+            HypervisorChoice choice = startNode(afterTimeout()).choice();
+            assertEquals("kvm", choice.describe(vm));
+            String why = choice.whyUnavailable(vm).orElseThrow();
+            assertTrue(why.contains("started on KVM") && why.contains("less busy"), why);
+        }
+        assertEquals(Optional.empty(), startNode(host("whole", true)).choice().whyUnavailable(vm));
+    }
+
+    @Test
+    void newGuestFallsBackWithAWarningAndStaysOnQemu() {
+        ResolvedSpec vm = vm(Guest.IMAGE, Hypervisor.AUTO);
+        startNode(host("whole", true));
+        HypervisorHistory degraded = startNode(afterTimeout());
+        degraded.starting(vm);
+        assertEquals("qemu/tcg", degraded.choice().describe(vm));
+        assertTrue(degraded.warning("a").contains("KVM probe timed out"), degraded.warning("a"));
+
+        HypervisorHistory healthy =
+                startNode(new Hypervisors(host("whole", true).kvm(), new QemuSupport(true, Accelerator.KVM, "qemu")));
+        assertEquals("qemu/tcg", healthy.choice().describe(vm));
+        assertEquals(Optional.empty(), healthy.choice().whyUnavailable(vm));
+        healthy.starting(vm);
+        assertEquals("kvm", healthy.choice().describe(vm));
+        assertEquals("", healthy.warning("a"));
+    }
+
+    @Test
+    void readsTheHistoryOfVersion1() throws Exception {
+        Files.copy(
+                Path.of(getClass()
+                        .getResource("/golden/hypervisors-v1/hypervisors.json")
+                        .toURI()),
+                data.resolve("hypervisors.json"));
+        assertEquals("kvm", startNode(host("none", true)).choice().describe(vm(Guest.IMAGE, Hypervisor.AUTO)));
     }
 
     @ParameterizedTest

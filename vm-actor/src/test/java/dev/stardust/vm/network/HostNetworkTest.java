@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.net.BindException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
@@ -145,7 +146,7 @@ class HostNetworkTest {
     @Test
     void natGuestIsReachableOnlyFromHostAndPublishedPorts() throws Exception {
         NicSpec spec = new NicSpec(null, null, 1500, List.of(new PortForward(8080, 80)));
-        GuestNic nic = network().attach("web", 0, spec, null);
+        GuestNic nic = host.call(() -> network().attach("web", 0, spec, null));
         plugIn(nic);
         setAddress(nic);
         assertEquals(nic.gateway(), connect(host, guest, ip(nic), 80, 80));
@@ -204,28 +205,89 @@ class HostNetworkTest {
         }
     }
 
+    private static NicSpec publishing(String mapping) {
+        return new NicSpec(null, null, 1500, PortForward.parse(mapping));
+    }
+
     @Test
-    @Tag("soak")
-    void busyLoopbackPortFailsOnlyIfExplicitlyRequested() throws Exception {
-        HostNetwork network = network();
-        try (ServerSocket other = host.call(() -> new ServerSocket(8080, 1, InetAddress.getLoopbackAddress()))) {
+    void portThatAProgramOfTheHostUsesIsRefused() throws Exception {
+        try (HostNetwork network = network();
+                ServerSocket everywhere = host.call(() -> new ServerSocket(22));
+                ServerSocket single = host.call(() -> new ServerSocket(8080, 1, InetAddress.getByName(HOST_OUTSIDE)));
+                DatagramSocket udp = host.call(() -> new DatagramSocket(123))) {
             String before = host.everything();
-            NicSpec asked = new NicSpec(null, null, 1500, List.of(new PortForward(8080, 80, "127.0.0.1", null)));
-            Exception e =
-                    assertThrows(NetworkException.class, () -> host.call(() -> network.attach("web", 0, asked, null)));
-            assertTrue(e.getMessage().startsWith("cannot publish port 8080 at 127.0.0.1 for VM web"), e.getMessage());
-            NicSpec foreign = new NicSpec(null, null, 1500, List.of(new PortForward(8080, 80, "192.0.2.1", null)));
-            e = assertThrows(NetworkException.class, () -> host.call(() -> network.attach("web", 0, foreign, null)));
-            assertTrue(e.getMessage().contains("this host has no such address"), e.getMessage());
+            for (String mapping : List.of(
+                    everywhere.getLocalPort() + ":22",
+                    HOST_OUTSIDE + ":22:22",
+                    "127.0.0.1:22:22",
+                    single.getLocalPort() + ":80",
+                    udp.getLocalPort() + ":123/udp",
+                    "53:53/udp",
+                    "192.0.2.1:81:80")) {
+                Exception e = assertThrows(
+                        NetworkException.class,
+                        () -> host.call(() -> network.attach("web", 0, publishing(mapping), null)),
+                        mapping);
+                assertTrue(e.getMessage().startsWith("cannot publish port "), e.getMessage());
+            }
             assertEquals(before, host.everything());
-            NicSpec usual = new NicSpec(null, null, 1500, List.of(new PortForward(other.getLocalPort(), 80)));
-            assertEquals(
-                    1,
-                    host.call(() -> network.attach("web", 0, usual, null))
-                            .ports()
-                            .size());
         }
-        network.detach("web");
+    }
+
+    @Test
+    void portThatWasTakenWhileTheNodeWasDownStaysWithItsProgram() throws Exception {
+        NicSpec spec = publishing("8080:80");
+        try (HostNetwork before = network()) {
+            host.call(() -> before.attach("web", 0, spec, null));
+            assertThrows(
+                    BindException.class,
+                    () -> host.call(() -> new ServerSocket(8080, 1, InetAddress.getByName(HOST_OUTSIDE))));
+        }
+        try (HostNetwork network = network()) {
+            try (ServerSocket program = host.call(() -> new ServerSocket(8080))) {
+                host.call(() -> {
+                    network.recover(Set.of("web"));
+                    return network.attach("web", 0, spec, null, BusyPorts.SKIP);
+                });
+                assertFalse(forwards(program.getLocalPort()));
+                assertTrue(network.complaint("web").startsWith("cannot publish port 8080"), network.complaint("web"));
+                assertThrows(NetworkException.class, () -> host.call(() -> network.attach("web", 0, spec, null)));
+            }
+            host.call(() -> network.attach("web", 0, spec, null));
+            assertTrue(forwards(8080));
+            assertEquals("", network.complaint("web"));
+
+            network.closePorts("web");
+            assertFalse(forwards(8080), "a stopped VM returns its ports");
+            host.call(() -> new ServerSocket(8080)).close();
+        }
+    }
+
+    private boolean forwards(int port) {
+        return host.run("nft list ruleset").contains("dport " + port);
+    }
+
+    @Test
+    void recoverySurvivesEachProgramThatFailsAndALaterOneCleansUp() {
+        String before = host.everything();
+        for (String failing : List.of("nft", "ip")) {
+            network().attach("web", 0, NicSpec.nat(), null);
+            CommandRunner broken = (command, input) -> {
+                if (command.get(0).equals(failing)) {
+                    throw new NetworkException("cannot run " + failing);
+                }
+                return host.runner().run(command, input);
+            };
+            for (Set<String> running : List.of(Set.of("web"), Set.<String>of())) {
+                HostNetwork network = new HostNetwork(settings("a", true), broken);
+                network.recover(running);
+                network.restoreTaps(running);
+                assertEquals(running.size(), network.nics().size());
+            }
+            assertEquals(failing.equals("ip"), host.run("ip link show").contains("sdbr0"));
+            network().recover(Set.of());
+            assertEquals(before, host.everything(), failing);
+        }
     }
 
     @Test
@@ -447,7 +509,6 @@ class HostNetworkTest {
                 return host.runner().run(command, input);
             });
             assertThrows(NetworkException.class, () -> network.attach("web", 0, NicSpec.nat(), null));
-            network().recover(Set.of());
             assertEquals(before, host.everything(), failing);
         }
     }
@@ -495,10 +556,10 @@ class HostNetworkTest {
     }
 
     @Test
-    void portOrAddressThatIsTakenIsRefused() {
+    void portOrAddressThatIsTakenIsRefused() throws Exception {
         HostNetwork network = new HostNetwork(settings("a", false), host.runner());
         NicSpec spec = new NicSpec(null, "02:00:00:00:00:01", 1500, List.of(new PortForward(8080, 80)));
-        network.attach("web", 0, spec, null);
+        host.call(() -> network.attach("web", 0, spec, null));
         for (NicSpec other : List.of(
                 new NicSpec(null, "02:00:00:00:00:01", 1500, List.of()),
                 new NicSpec(null, null, 1500, List.of(new PortForward(8080, 81))))) {

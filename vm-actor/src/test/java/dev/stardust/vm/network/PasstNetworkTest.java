@@ -2,6 +2,7 @@ package dev.stardust.vm.network;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -9,6 +10,7 @@ import java.net.DatagramPacket;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.MulticastSocket;
 import java.net.Socket;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
@@ -117,6 +119,18 @@ class PasstNetworkTest {
                 }
             });
         }
+    }
+
+    @Test
+    void udpPortOfAnotherProgramIsRefusedAlthoughItCouldBeShared() throws Exception {
+        NicSpec spec = new NicSpec(null, null, 1500, PortForward.parse(HOST_PORT + ":53/udp"));
+        try (MulticastSocket sharing = host.call(() -> new MulticastSocket(HOST_PORT))) {
+            assertTrue(sharing.getReuseAddress());
+            Exception e =
+                    assertThrows(NetworkException.class, () -> host.call(() -> network.attach("web", 0, spec, null)));
+            assertTrue(e.getMessage().startsWith("cannot publish port " + HOST_PORT + "/udp"), e.getMessage());
+        }
+        assertEquals(List.of(), network.nics());
     }
 
     @Test

@@ -87,8 +87,9 @@ public final class ClusterKeyStore implements KeyWrapper, AutoCloseable {
         if (file.read(id).isEmpty()
                 && !KeyEntries.id(registry.now()).equals(Optional.of(id))
                 && !KeyEntries.id(await(registry.current())).equals(Optional.of(id))) {
-            throw new IOException("cannot decrypt a stored key: it needs the cluster key " + id
-                    + ", which was reset or belongs to another cluster. Remove the VM or snapshot");
+            throw new IOException(
+                    "cannot decrypt a stored key: it needs the cluster key " + id
+                            + ", which was reset or belongs to another cluster. Use the VM or snapshot on a cluster that has that key, or remove it if the key is lost");
         }
         return obtain(id).unwrap(wrapped, context);
     }

@@ -75,7 +75,7 @@ public final class KeyEntries {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "cannot reset the cluster key: it still exists on " + String.join(", ", holders)
-                            + ". If such a host is down, start its node, or run 'stardust node rm --force HOST'");
+                            + ". If such a host is down, start its node. Only if it is permanently lost, run 'stardust node rm --force HOST'");
         }
         return new Change<>(
                 state.under(ID).stream()

@@ -17,21 +17,34 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Runs on every host: the node is started so that it cannot run containers. */
+/** Nodes whose host lacks something. The tests take it away themselves, so they run on every host. */
 @Timeout(300)
-class ContainerRefusalTest {
+class DeficientHostTest {
     /** Not a {@code @TempDir}, which logs a warning for each link that it deletes. */
     private final Path directory = Files.createTempDirectory("stardust-refusal-");
 
-    ContainerRefusalTest() throws IOException {}
+    DeficientHostTest() throws IOException {}
 
     @AfterEach
     void deleteDirectory() {
-        LocalCluster.deleteTree(directory);
+        External.run(60, List.of("rm", "-rf", "--", directory.toString()));
+    }
+
+    private static String doctor(Operator user) throws Exception {
+        return Cli.of(user.nodes(), user.at())
+                .run("doctor", "--no-boot", "--format", "{{.check}} {{.status}} {{.message}}")
+                .out();
+    }
+
+    /** Java cannot delete a tree whose paths exceed PATH_MAX, whichever user runs the test. */
+    private static void plantUndeletable(Path top) throws IOException {
+        String script = "cd \"$0\" && for level in $(seq 20); do mkdir $1 && cd -P $1 || exit; done";
+        External.run(
+                60, List.of("bash", "-c", script, Files.createDirectories(top).toString(), "d".repeat(250)));
     }
 
     @Test
-    void hostWithoutContainersRefusesThemWithItsReason() throws Exception {
+    void nodeStartsDespiteLeftoversAndReportsThemAndItsLackOfContainers() throws Exception {
         Path path = ContainerRequirements.pathWithout("systemd-nspawn", directory.resolve("bin"));
         boolean root = External.run(10, List.of("id", "-u")).strip().equals("0");
         String reason = root ? "systemd-nspawn is missing" : "does not run as root";
@@ -39,6 +52,10 @@ class ContainerRefusalTest {
             nodes.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1), command -> Stream.concat(
                             Stream.of("env", "PATH=" + path), command.stream())
                     .toList());
+            List<String> leftovers = List.of("run/aeron");
+            for (String leftover : leftovers) {
+                plantUndeletable(nodes.member("node-1").data().resolve(leftover));
+            }
             nodes.form(Operator.LIMIT_MS);
             Operator user = new Operator(nodes, nodes.member("node-1"));
             user.out("image import --name box " + ContainerArchive.write(directory.resolve("box.tar"), "{}"));
@@ -48,6 +65,21 @@ class ContainerRefusalTest {
             assertTrue(run.err().contains("node-1 cannot run containers"), run::toString);
             assertTrue(run.err().contains(reason), run::toString);
             assertEquals("", user.out("ps -q"));
+
+            List<String> rows = doctor(user).lines().toList();
+            assertTrue(
+                    rows.stream().anyMatch(row -> row.startsWith("containers warning") && row.contains(reason)),
+                    rows::toString);
+            assertEquals(
+                    leftovers.size(),
+                    rows.stream()
+                            .filter(row -> row.startsWith("leftovers warning"))
+                            .count(),
+                    rows::toString);
+            assertTrue(rows.stream().anyMatch(row -> row.startsWith("kernel warning")), rows::toString);
+            assertTrue(
+                    rows.stream().noneMatch(row -> row.matches("(?!firewall)\\w+ warning not checked.*")),
+                    rows::toString);
         }
     }
 }
