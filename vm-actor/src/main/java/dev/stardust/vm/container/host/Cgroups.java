@@ -12,7 +12,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Creates the cgroups of containers, and changes no others. With version 1 they lie below the node's own cgroups. With
- * version 2 they lie below the root, because a cgroup that has processes cannot pass controllers on.
+ * version 2 a cgroup that has processes cannot pass controllers on, so they lie in a {@link DelegatedScope}, or below
+ * the root on a host without systemd.
  */
 final class Cgroups {
     private static final Logger LOG = LoggerFactory.getLogger(Cgroups.class);
@@ -25,14 +26,22 @@ final class Cgroups {
 
     private static final int MAX_TASKS = 4096;
 
+    /** Shared by the containers that this process starts. */
+    private static final DelegatedScope SCOPE = new DelegatedScope(List.of("systemd-run"));
+
     private final Path mount;
+    private final DelegatedScope scope;
     private final boolean unified;
     private final List<Path> parents = new ArrayList<>();
 
-    /** @param own the lines of {@code /proc/self/cgroup} */
-    Cgroups(Path mount, List<String> own) {
+    /**
+     * @param own the lines of {@code /proc/self/cgroup}
+     * @param scope null if systemd does not manage the host
+     */
+    Cgroups(Path mount, List<String> own, DelegatedScope scope) {
         this.mount = mount;
         unified = Files.exists(mount.resolve("cgroup.controllers"));
+        this.scope = unified ? scope : null;
         parents.add(unified ? mount : mount.resolve("unified"));
         for (String line : own) {
             String[] fields = line.split(":", 3);
@@ -45,7 +54,10 @@ final class Cgroups {
     }
 
     static Cgroups ofHost() throws IOException {
-        return new Cgroups(Path.of("/sys/fs/cgroup"), Files.readAllLines(Path.of("/proc/self/cgroup")));
+        return new Cgroups(
+                Path.of("/sys/fs/cgroup"),
+                Files.readAllLines(Path.of("/proc/self/cgroup")),
+                DelegatedScope.isAvailable() ? SCOPE : null);
     }
 
     boolean isUnified() {
@@ -56,7 +68,7 @@ final class Cgroups {
     List<Path> create(String prefix) throws IOException {
         String name = prefix + "." + Long.toHexString(System.nanoTime());
         List<Path> groups = new ArrayList<>();
-        for (Path parent : parents) {
+        for (Path parent : scope == null ? parents : List.of(scope.open(mount))) {
             groups.add(Files.createDirectory(parent.resolve(name)));
         }
         return groups;
@@ -85,7 +97,8 @@ final class Cgroups {
     String expectedWarning() throws IOException {
         List<String> missing = new ArrayList<>(List.of("memory", "cpu", "pids"));
         for (Path parent : parents) {
-            Path delegated = parent.resolve("cgroup.subtree_control");
+            // systemd enables the kernel's controllers on demand.
+            Path delegated = parent.resolve(scope == null ? "cgroup.subtree_control" : "cgroup.controllers");
             if (Files.exists(delegated)) {
                 missing.removeAll(List.of(Files.readString(delegated).split("\\s+")));
             } else {
@@ -120,6 +133,9 @@ final class Cgroups {
     /** Removes the cgroups that a killed shim has left. The kernel refuses to remove any that are in use. */
     void removeLeftovers(String prefix) {
         parents.forEach(parent -> removeBelow(parent, prefix + ".*"));
+        if (scope != null) {
+            scope.directory().ifPresent(parent -> removeBelow(parent, prefix + ".*"));
+        }
     }
 
     private static void removeBelow(Path parent, String glob) {

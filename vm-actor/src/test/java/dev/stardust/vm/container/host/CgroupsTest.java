@@ -2,6 +2,7 @@ package dev.stardust.vm.container.host;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -19,7 +20,7 @@ class CgroupsTest {
     void versionTwoReportsTheControllersThatTheRootWithholds() throws IOException {
         Files.writeString(mount.resolve("cgroup.controllers"), "cpu memory pids\n");
         Files.writeString(mount.resolve("cgroup.subtree_control"), "memory pids\n");
-        Cgroups cgroups = new Cgroups(mount, List.of("0::/system.slice/stardust.service"));
+        Cgroups cgroups = new Cgroups(mount, List.of("0::/system.slice/stardust.service"), null);
         List<Path> groups = cgroups.create("web");
         assertEquals(List.of(mount), groups.stream().map(Path::getParent).toList());
         Path memory = Files.createFile(groups.get(0).resolve("memory.max"));
@@ -36,9 +37,49 @@ class CgroupsTest {
     }
 
     @Test
+    void withSystemdTheControllersOfTheKernelCountAndAFailedScopeIsReported() throws IOException {
+        Files.writeString(mount.resolve("cgroup.controllers"), "cpu memory pids\n");
+        Files.writeString(mount.resolve("cgroup.subtree_control"), "memory pids\n");
+        DelegatedScope refused = new DelegatedScope(List.of("sh", "-c", "echo Access denied >&2"));
+        Cgroups cgroups = new Cgroups(mount, List.of("0::/system.slice/stardust.service"), refused);
+        assertEquals("", cgroups.expectedWarning());
+
+        String error =
+                assertThrows(IOException.class, () -> cgroups.create("web")).getMessage();
+        assertTrue(error.contains("Access denied"), error);
+    }
+
+    @Test
+    void aScopeIsReusedAndPassesOnTheControllersThatItHas() throws IOException {
+        Files.writeString(mount.resolve("cgroup.controllers"), "cpu memory pids\n");
+        // Stands in for systemd-run: creates the unit's cgroup, and behaves like the holder.
+        String systemdRun =
+                """
+                for last; do case $last in --unit=*) unit=$0/system.slice/${last#*=};; esac; done
+                echo "$@" >"$0/arguments"; mkdir -p "$unit"; echo cpu io pids >"$unit/cgroup.controllers"
+                echo 0::/system.slice/${unit##*/}; exec cat""";
+        DelegatedScope scope = new DelegatedScope(List.of("sh", "-c", systemdRun, mount.toString()));
+        Cgroups cgroups = new Cgroups(mount, List.of("0::/system.slice/stardust.service"), scope);
+        Path web = cgroups.create("web").get(0);
+        Path unit = web.getParent();
+        ProcessHandle holder = ProcessHandle.of(Long.parseLong(Files.readString(unit.resolve("holder/cgroup.procs"))))
+                .orElseThrow();
+        try {
+            assertTrue(Files.readString(mount.resolve("arguments")).contains("--property=Delegate=cpu memory pids"));
+            assertEquals(mount.resolve("system.slice"), unit.getParent());
+            assertEquals("+cpu +pids", Files.readString(unit.resolve("cgroup.subtree_control")));
+            assertEquals(unit, cgroups.create("db").get(0).getParent());
+            cgroups.removeLeftovers("web");
+            assertFalse(Files.exists(web));
+        } finally {
+            holder.destroy();
+        }
+    }
+
+    @Test
     void versionOneStaysBelowTheNodeAndRemovesOnlyItsOwnLeftovers() throws IOException {
         Path own = Files.createDirectories(mount.resolve("memory/node"));
-        Cgroups cgroups = new Cgroups(mount, List.of("4:memory:/node", "1:cpu,cpuacct:/", "0::/"));
+        Cgroups cgroups = new Cgroups(mount, List.of("4:memory:/node", "1:cpu,cpuacct:/", "0::/"), null);
         Path web = cgroups.create("web").get(0);
         Path other = cgroups.create("web-2").get(0);
         assertEquals(own, web.getParent());
