@@ -23,7 +23,7 @@ main_sources() {
     printf '%s\n' "$root/$module/src/main"
   done
   printf '%s\n' "$root"/ops/src/{client,launcher}
-  printf '%s\n' "$root/hypervisor-native/src/guest" "$root"/vm-actor/src/{agent,memory,qemu} "$root/migration/src/pages"
+  printf '%s\n' "$root/hypervisor-native/src/guest" "$root"/vm-actor/src/{agent,container,memory,qemu} "$root/migration/src/pages"
 }
 
 built() { [ -e "$STAMP" ]; }

@@ -60,7 +60,7 @@ preflight_build() {
   if command -v javac >/dev/null || [ -n "${JAVA_HOME:-}" ]; then
     java=$("${JAVA_HOME:+$JAVA_HOME/bin/}javac" -version 2>&1 | sed -n 's/^javac \([0-9]*\).*/\1/p')
     if [ "${java:-0}" -lt 17 ] || [ "${java:-0}" -gt 25 ]; then
-      problem "JDK ${java:-unknown} is not supported: version 17 to 25 is required" "export JAVA_HOME=/path/to/jdk   (Debian: openjdk-17-jdk-headless)"
+      problem "JDK ${java:-unknown} is not supported: version 17 to 25 is required" "export JAVA_HOME=/path/to/jdk   (Debian: $(jdk_package))"
     fi
   fi
   preflight_disk "$root" "${STARDUST_NEED_DISK_MIB:-5000}"
@@ -102,10 +102,19 @@ preflight_tmp() {
   rm -f "$file"
 }
 
+# Debian 13 has no JDK 17, and the default JDK of Ubuntu 22.04 is too old.
+jdk_package() {
+  if [[ $(apt-cache show openjdk-17-jdk-headless 2>/dev/null) == Package:* ]]; then
+    echo openjdk-17-jdk-headless
+  else
+    echo default-jdk-headless
+  fi
+}
+
 # Prints the Debian packages that are needed for a purpose and not installed yet.
 missing_packages() { # purpose
   local wanted=()
-  command -v javac >/dev/null || wanted+=(openjdk-17-jdk-headless)
+  command -v javac >/dev/null || wanted+=("$(jdk_package)")
   command -v mvn >/dev/null || wanted+=(maven)
   command -v gcc >/dev/null || wanted+=(gcc)
   [ -e /usr/include/linux/kvm.h ] && [ -e /usr/include/stdio.h ] || wanted+=(libc6-dev linux-libc-dev)
@@ -188,6 +197,7 @@ missing_packages() { # purpose
       ;;
     soak-packages)
       command -v systemd-nspawn >/dev/null || wanted+=(systemd-container)
+      command -v qemu-system-x86_64 >/dev/null || wanted+=(qemu-system-x86)
       command -v lintian >/dev/null || wanted+=(lintian)
       command -v git >/dev/null || wanted+=(git)
       ;;
