@@ -1,29 +1,33 @@
 #!/usr/bin/env bash
-# Boots a copy of the Debian tree without a network, and runs walk.sh in it. Needs the output of `stardust package`.
-# Usage: container.sh TREE deb|tar|git
+# Boots a copy of the Debian tree without a network, and runs a test script in it. Needs the output of `stardust package`.
+# Usage: container.sh TREE deb|tar|git|debian13|readme
 set -euo pipefail
-umask 022
-here=$(dirname "$(readlink -f "$0")")
-checkout=${here%/chaos-tests/*}
+# shellcheck source=/dev/null
+source "$(dirname "$0")/system.sh"
+: "${checkout:?}" "${work:?}" "${input:?}" "${log:?}"
 format=$2
-log=$checkout/target/reports/packages-$format.log
-work=$(mktemp -d /var/tmp/stardust-packages.XXXXXX)
-input=$work/root/input
-mkdir -p "${log%/*}"
-: >"$log"
-exec 3>&1 >>"$log" 2>&1
-
+script="/input/walk.sh $format"
+# Workers confine themselves with Landlock and seccomp, and nspawn's default list lacks those calls.
+options=(--register=no --link-journal=no --console=read-only --machine="stardust-$$" --bind="$log:/input/log"
+  --system-call-filter='landlock_create_ruleset landlock_add_rule landlock_restrict_self seccomp')
+[[ ! -e /dev/kvm || ${STARDUST_HYPERVISOR:-} == qemu ]] || options+=(--bind=/dev/kvm)
 cgroups=()
-finish() {
-  local status=$?
-  if [ "$status" -eq 0 ]; then sed -n 's/^ok: /- /p' "$log"; else tail -n 70 "$log"; fi >&3
-  rm -rf --one-file-system "$work"
-  [ "${#cgroups[@]}" -eq 0 ] || find "${cgroups[@]}" -depth -type d -delete || true
-}
-trap finish EXIT
+if [ ! -d /run/systemd/system ]; then
+  # No systemd creates a scope here, and two containers must not manage the same cgroups.
+  options+=(--keep-unit)
+  for hierarchy in /sys/fs/cgroup{,/systemd,/unified}; do
+    [ ! -e "$hierarchy/cgroup.procs" ] || cgroups+=("$hierarchy/${work##*/}")
+  done
+fi
 
-cp -a "$1" "$work/root"
-install -D -t "$input" "$here/walk.sh"
+nspawn() ( # arguments
+  for cgroup in "${cgroups[@]}"; do
+    [ ! -e "$cgroup" ] || find "$cgroup" -depth -type d -delete
+    mkdir "$cgroup" && echo "$BASHPID" >"$cgroup/cgroup.procs"
+  done
+  exec systemd-nspawn --quiet --directory="$work/root" "${options[@]}" "$@"
+)
+
 case "$format" in
   deb)
     cp "$checkout"/target/packages/*.deb "$input/stardust.deb"
@@ -42,33 +46,26 @@ case "$format" in
     "$work/root/opt/my tools/bin/stardust" --version | grep -F "$commit)"
     echo "ok: installed from a git URL, and deleted the checkout"
     ;;
+  debian13)
+    cp "$checkout"/target/packages/*.deb "$input/stardust.deb"
+    script="/input/everyday.sh"
+    export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
+    # For the containers inside this one.
+    options+=(--capability=all --bind=/dev/fuse --bind=/dev/loop-control)
+    [ ! -d /run/systemd/system ] || options+=(--property=DevicePolicy=auto --property=DeviceAllow=)
+    ;;
+  readme)
+    git clone --quiet --depth 1 "file://$checkout" "$work/root/root/stardust"
+    # The host's Maven settings and libraries, and the certificates of its proxy, if any.
+    [ ! -d ~/.m2 ] || cp -a ~/.m2 "$work/root/root/"
+    [ ! -d /usr/local/share/ca-certificates ] || cp -a /usr/local/share/ca-certificates "$work/root/usr/local/share/"
+    # Only the downloads get the host's network. The node would compete for the host's ports.
+    nspawn --resolv-conf=copy-host --as-pid2 /input/readme.sh download
+    script="/input/readme.sh run"
+    export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
+    ;;
 esac
 
-cat >"$work/root/etc/systemd/system/walk.service" <<UNIT
-[Unit]
-Requires=multi-user.target
-After=multi-user.target
-SuccessAction=exit-force
-FailureAction=exit-force
-[Service]
-ExecStart=/input/walk.sh $format
-RuntimeMaxSec=1200
-StandardOutput=append:/input/log
-UNIT
-# Workers confine themselves with Landlock and seccomp, and nspawn's default list lacks those calls.
-options=(--register=no --private-network --link-journal=no --resolv-conf=off --console=read-only
-  --machine="stardust-$$" --bind="$log:/input/log"
-  --system-call-filter='landlock_create_ruleset landlock_add_rule landlock_restrict_self seccomp')
-[[ ! -e /dev/kvm || ${STARDUST_HYPERVISOR:-} == qemu ]] || options+=(--bind=/dev/kvm)
-if [ ! -d /run/systemd/system ]; then
-  # No systemd creates a scope here, and two containers must not manage the same cgroups.
-  options+=(--keep-unit)
-  for hierarchy in /sys/fs/cgroup{,/systemd,/unified}; do
-    [ ! -e "$hierarchy/cgroup.procs" ] || cgroups+=("$hierarchy/${work##*/}")
-  done
-fi
-(
-  for cgroup in "${cgroups[@]}"; do mkdir "$cgroup" && echo "$BASHPID" >"$cgroup/cgroup.procs"; done
-  exec systemd-nspawn --quiet --directory="$work/root" "${options[@]}" --boot -- --unit=walk.service --show-status=no
-)
+run_after_boot "$script" /input/log exit-force
+nspawn --private-network --resolv-conf=off --boot -- --unit=walk.service --show-status=no
 grep -qx 'walk finished' "$log"

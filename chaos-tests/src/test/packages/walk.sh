@@ -3,31 +3,12 @@
 # container.sh. Usage: walk.sh deb|tar|git
 set -eEuo pipefail
 [ -d /input ] && [ "$(systemd-detect-virt --container)" = systemd-nspawn ] || exit 2
-trap '((BASH_SUBSHELL)) || { echo "FAILED: line $LINENO, called from ${BASH_LINENO[*]}"; journalctl -u stardust -n 30 -o cat; }' ERR
+# shellcheck source=/dev/null
+source /input/steps.sh
 format=$1
 if [ "$format" = deb ]; then prefix=/usr; else prefix='/opt/my tools'; fi
 base=$prefix/lib/stardust
 export PATH=$prefix/bin:$PATH
-
-ok() { echo "ok: $1 (after $SECONDS s)"; }
-as() { setpriv --reuid="$1" --regid="$1" --init-groups env -C "/home/$1" HOME="/home/$1" "${@:2}"; }
-member() { as alice stardust "$@"; }
-not() { if "$@"; then return 1; fi; }
-
-prints() { # text, command...
-  local output
-  output=$("${@:2}" 2>&1) || true
-  [[ $output == *"$1"* ]] || ! echo "expected '$1' from ${*:2}: $output"
-}
-
-eventually() { # command...
-  local deadline=$((SECONDS + 180))
-  while ((SECONDS < deadline)); do
-    if "$@" >/dev/null 2>&1; then return; fi
-    sleep 2
-  done
-  "$@"
-}
 
 # /dev is in memory, so a guest that was restarted has lost the file.
 mark() { member exec "$1" touch /dev/mark; }

@@ -8,34 +8,67 @@ import dev.stardust.chunk.file.ProcessUser;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Implements {@code stardust soak packages}. The steps inside the container are in {@code walk.sh}. */
+/** Implements {@code stardust soak packages}. The steps are shell scripts in {@code src/test/packages}. */
 @Command(
         name = "packages",
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
         footer = "  ./stardust soak packages --only deb",
-        description = "Install, upgrade and remove Stardust in a Debian 12 container with systemd and without Java,"
-                + " while a VM runs. Needs root.")
+        description = "Install, upgrade and remove Stardust in Debian 12 without Java, while a VM runs. Run the"
+                + " everyday commands and the README's first commands in Debian 13. Needs root.")
 final class PackagesCommand implements Callable<Integer> {
     private static final int STEP_TIMEOUT_S = 2_400;
 
-    private enum Source {
-        DEB,
-        TAR,
-        GIT
+    /**
+     * A Debian tree.
+     *
+     * @param hasDependencies whether the dependencies of the .deb are installed
+     */
+    private record Tree(String suite, boolean hasDependencies, List<String> packages) {
+        static final Tree DEBIAN_12 = new Tree("bookworm", true, List.of());
+        static final Tree DEBIAN_13 = new Tree(
+                "trixie",
+                true,
+                List.of("systemd-container", "passt", "udev", "tiny-initramfs", "linux-image-cloud-amd64"));
+        static final Tree BARE_DEBIAN_13 = new Tree("trixie", false, List.of("ca-certificates", "git"));
+    }
+
+    private enum Part {
+        DEB(Tree.DEBIAN_12, "container.sh", "deb"),
+        TAR(Tree.DEBIAN_12, "container.sh", "tar"),
+        GIT(Tree.DEBIAN_12, "container.sh", null),
+        DEBIAN13(Tree.DEBIAN_13, "container.sh", "deb"),
+        CGROUP2(Tree.DEBIAN_13, "machine.sh", "deb"),
+        README(Tree.BARE_DEBIAN_13, "container.sh", null);
+
+        @SuppressWarnings("ImmutableEnumChecker") // Its list is unmodifiable.
+        private final Tree tree;
+
+        private final String script;
+        private final String packageFormat;
+
+        Part(Tree tree, String script, String packageFormat) {
+            this.tree = tree;
+            this.script = script;
+            this.packageFormat = packageFormat;
+        }
     }
 
     @Option(
             names = "--only",
-            paramLabel = "deb|tar|git",
-            description = "Install only from this source (default: all three).")
-    private Source only;
+            paramLabel = "PART",
+            description = "Run only this part: deb, tar or git in Debian 12; debian13, cgroup2 or readme in Debian 13"
+                    + " (default: all).")
+    private Part only;
 
     private final Path home = Report.home().toAbsolutePath();
     private final Path scripts = home.resolve("chaos-tests/src/test/packages");
@@ -46,30 +79,37 @@ final class PackagesCommand implements Callable<Integer> {
             throw new ToolException(ToolException.REFUSED, "systemd-nspawn needs root: run this command with sudo");
         }
         Report report = new Report("soak-packages", "Packages", "./stardust soak packages", System.out);
-        Path tree = debianTree();
-        if (only != Source.GIT) {
-            External.run(STEP_TIMEOUT_S, List.of(home.resolve("stardust").toString(), "package"));
-        }
-        for (Source source : only == null ? List.of(Source.values()) : List.of(only)) {
-            String name = source.name().toLowerCase(Locale.ROOT);
+        List<Part> parts = only == null ? List.of(Part.values()) : List.of(only);
+        parts.stream()
+                .map(part -> part.packageFormat)
+                .filter(Objects::nonNull)
+                .distinct()
+                .forEach(format -> run(home.resolve("stardust"), List.of("package", format)));
+        for (Part part : parts) {
+            String name = part.name().toLowerCase(Locale.ROOT);
             report.add("## " + name);
             report.add("Log: `target/reports/packages-" + name + ".log`");
-            report.add(run("container.sh", tree.toString(), name));
+            report.add(run(
+                    scripts.resolve(part.script), List.of(directory(part.tree).toString(), name)));
         }
         report.write(home);
         return 0;
     }
 
-    private Path debianTree() throws IOException {
-        Path control = home.resolve("packaging/debian/control");
-        String recipe = Files.readString(control) + Files.readString(scripts.resolve("tree.sh"));
-        return LabCache.ofUser()
-                .get(
-                        "debian-" + Integer.toHexString(recipe.hashCode()),
-                        tree -> run("tree.sh", control.toString(), tree.toString()));
+    private Path directory(Tree tree) throws IOException {
+        Path control = tree.hasDependencies() ? home.resolve("packaging/debian/control") : Path.of("/dev/null");
+        Path script = scripts.resolve("tree.sh");
+        String recipe = tree + Files.readString(control) + Files.readString(script);
+        return LabCache.ofUser().get("debian-" + Integer.toHexString(recipe.hashCode()), directory -> {
+            List<String> arguments = new ArrayList<>(List.of(control.toString(), tree.suite(), directory.toString()));
+            arguments.addAll(tree.packages());
+            run(script, arguments);
+        });
     }
 
-    private String run(String script, String first, String second) {
-        return External.run(STEP_TIMEOUT_S, List.of(scripts.resolve(script).toString(), first, second));
+    private static String run(Path program, List<String> arguments) {
+        return External.run(
+                STEP_TIMEOUT_S,
+                Stream.concat(Stream.of(program.toString()), arguments.stream()).toList());
     }
 }
