@@ -85,31 +85,39 @@ static void bring_online(unsigned int id, int possible) {
         error = try_online(id, possible);
     } while (error != 0 && job_wait("/cpu/"));
     if (error == ENOENT) {
-        job_exit(ETIMEDOUT, "the vCPU with APIC id %u did not appear in the guest. Its kernel needs CONFIG_ACPI_HOTPLUG_CPU", id);
+        job_exit(ETIMEDOUT, "the vCPU with APIC id %u did not appear in the guest. See 'dmesg' there, or restart the VM with more vCPUs", id);
     } else if (error != 0) {
         job_exit(error, "the guest cannot start the vCPU with APIC id %u: %s. See 'dmesg' in the guest", id, strerror(error));
     }
 }
 
-static void read_wanted(const struct frame *frame) {
+/* Returns the number of vCPUs. */
+static int read_wanted(const struct frame *frame) {
     struct field field;
+    int count = 0;
     for (size_t at = 0; next_field(frame, &at, &field) > 0;) {
         if (field.tag == T_VALUE) {
             uint64_t id = field.length <= sizeof id ? little_read(field.bytes, field.length) : MAX_CPUS;
             if (id >= MAX_CPUS) {
                 job_exit(EINVAL, "an APIC id must be between 0 and %d", MAX_CPUS - 1);
             }
+            count += !wanted[id];
             wanted[id] = true;
         }
     }
     if (!wanted[0]) {
         job_exit(EINVAL, "the first vCPU must stay online");
     }
+    return count;
 }
 
 static void set_online(const struct frame *frame) {
     int possible = possible_cpus();
-    read_wanted(frame);
+    int count = read_wanted(frame);
+    if (count > possible) {
+        job_exit(ENOSPC, "the guest cannot use %d vCPUs, because its kernel set a limit of %d when it booted. Restart the VM, and check"
+                         " that its kernel arguments have no nr_cpus or possible_cpus", count, possible);
+    }
     read_online();
     for (unsigned int id = 1; id < MAX_CPUS; id++) {
         if (wanted[id]) {
