@@ -3,11 +3,12 @@
 # home directory), program (the directory with lib/ and archives/) and java (the executable).
 : "${root:?}" "${program:?}" "${java:?}"
 
-# File names and arguments are UTF-8 in any locale; otherwise Java would replace non-ASCII characters with '?'.
-case "${LC_ALL:-${LC_CTYPE:-${LANG:-}}}" in
-  *[Uu][Tt][Ff]*) ;;
-  *) export LC_ALL=C.UTF-8 ;;
-esac
+# File names and arguments are UTF-8 in any locale; otherwise Java would replace non-ASCII characters with '?'. On
+# Linux it also does that in a UTF-8 locale that is not installed. The caller's value is kept for '-e LC_ALL'.
+if [[ $OSTYPE == linux* || ${LC_ALL:-${LC_CTYPE:-${LANG:-}}} != *[Uu][Tt][Ff]* ]]; then
+  export STARDUST_CALLER_LC_ALL=${LC_ALL+=$LC_ALL}
+  export LC_ALL=C.UTF-8
+fi
 
 # Prints Java's major version. Reads the release file, because 'java -version' takes a tenth of a second.
 java_version() {
@@ -62,6 +63,12 @@ temp_folder /proc/self/mounts
 
 cli_flags=("${access_flags[@]}" "@$root/scripts/cli.options" -Djava.io.tmpdir="$temp" -Dstardust.home="$root")
 
+# The native launcher has left a deleted working directory. Relative paths must not find the files of another one.
+if [ -n "${STARDUST_DIRECTORY_DELETED:-}" ]; then
+  unset STARDUST_DIRECTORY_DELETED
+  cli_flags+=(-Duser.dir=/proc/deleted-working-directory)
+fi
+
 # Commands that process data run for seconds, so their hottest code needs the C2 compiler. Logging is off: it takes a
 # quarter of a second to start, and the commands print the same information.
 bulk_flags=(-XX:-UseG1GC -XX:+UseSerialGC -XX:TieredStopAtLevel=4 -XX:Tier4InvocationThreshold=50000 -XX:Tier4MinInvocationThreshold=6000
@@ -87,7 +94,7 @@ run_cli() { # class path, command-line arguments
   shift
   case "$* " in
     "up "* | "doctor "* | "image "* | "volume "* | "files "* | "pack "* | "bundle "* | "snapshot export "* | "snapshot import "* | \
-      *.smolmachine[\ ?]*)
+      "push "* | "pull "* | "load "* | *.smolmachine[\ ?]*)
       cli_flags+=("${bulk_flags[@]}" "${native_flags[@]}")
       ;;
   esac

@@ -21,11 +21,32 @@ static bool may_use_resident(void) {
         fprintf(stderr, "stardust: STARDUST_RESIDENT must be on or off, not '%s'\n", setting);
         exit(2);
     }
-    /* The connection must not take the place of a closed standard stream. */
-    return fcntl(0, F_GETFD) >= 0 && fcntl(1, F_GETFD) >= 0 && fcntl(2, F_GETFD) >= 0;
+    return true;
+}
+
+/*
+ * Keeps files and sockets from taking the place of a closed standard stream. Input is then empty, errors are discarded, and
+ * writes to standard output still fail.
+ */
+static void fill_closed_streams(void) {
+    for (int fd = 0; fd <= 2; fd++) {
+        if (fcntl(fd, F_GETFD) < 0 && open("/dev/null", fd == 2 ? O_WRONLY : O_RDONLY) != fd) {
+            fprintf(stderr, "stardust: cannot open /dev/null for the closed descriptor %d: %m. Redirect it to a file\n", fd);
+            exit(1);
+        }
+    }
+}
+
+/* A JVM does not start if its working directory has no name. Nothing can be created in /proc by mistake. */
+static void leave_deleted_directory(void) {
+    char directory[PATH_MAX];
+    if (getcwd(directory, sizeof directory) == NULL && chdir("/proc") == 0) {
+        setenv("STARDUST_DIRECTORY_DELETED", "1", 1);
+    }
 }
 
 int main(int count, char **arguments) {
+    fill_closed_streams();
     char program[PATH_MAX] = "";
     char *plain;
     if (count < 1 || readlink("/proc/self/exe", program, sizeof program - 1) < 0
@@ -43,6 +64,7 @@ int main(int count, char **arguments) {
         }
         setenv(START_VARIABLE, address.sun_path, 1);
     }
+    leave_deleted_directory();
     arguments[0] = plain;
     execv(plain, arguments);
     fprintf(stderr, "stardust: cannot run %s: %m. Install Stardust again\n", plain);

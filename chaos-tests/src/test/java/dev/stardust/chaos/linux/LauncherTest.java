@@ -34,6 +34,13 @@ import org.junit.jupiter.params.provider.MethodSource;
 @ExtendWith(PortableNodes.Pair.class)
 @Timeout(300)
 class LauncherTest {
+    /** Arguments that a parser, a shell or a character set could change. */
+    private static final String ARGUMENTS =
+            "@app.yaml @@a '' '\"q\"' \"'\" -- -d --help '${sys:user.dir}' '%s' \"$(printf 'a\\tb \\303\\244\\377')\"";
+
+    private static final String PRINT_ALL =
+            "sh -c 'for a in \"$@\" \"$V\" \"$LC_ALL\"; do echo \"[$a]\"; done; cat' - ";
+
     @TempDir
     static Path directory;
 
@@ -93,6 +100,11 @@ class LauncherTest {
                 Arguments.of(
                         "head -c 300000 /dev/urandom >data; $it exec -i launched cat <data | cmp - data; echo $?", "0"),
                 Arguments.of("{ echo a; $it exec launched echo b; echo c; } >all; cat all", "a\nb\nc"),
+                Arguments.of(comparedWithHost("$it exec -i -e V -e LC_ALL launched"), "same"),
+                Arguments.of("$it exec launched sh -c 'echo a >&2; echo b' 2>&-; echo $?", "b\n0"),
+                Arguments.of(
+                        "$it ps 2>&1 >&-; echo $?",
+                        "stardust: cannot write to standard output: Bad file descriptor\n1"),
                 Arguments.of("echo kept | { $it exec launched true; cat; }", "kept"),
                 Arguments.of("$it exec launched yes 2>/dev/null | head -1", "y"),
                 Arguments.of(
@@ -109,6 +121,22 @@ class LauncherTest {
                         "9"),
                 Arguments.of(signalled("$it events -f", "kill -HUP $!"), "129"),
                 Arguments.of(signalled("nohup $it events -f", "kill -HUP $!; kill $!"), "143"));
+    }
+
+    /** Returns a script that prints "same" if a guest command gets the same bytes as a command on the host. */
+    private static String comparedWithHost(String command) {
+        return "export V=\"$(printf '\\376')\"; " + PRINT_ALL + ARGUMENTS + " >wanted </dev/null; " + command + " "
+                + PRINT_ALL + ARGUMENTS + " >found <&-; diff -a wanted found && echo same";
+    }
+
+    /** Uses the real script that starts a plain JVM, which the packages share. */
+    @Test
+    void runPassesExactArgumentsFromADeletedDirectoryInAMissingLocale() throws Exception {
+        String run =
+                "unset LC_ALL; elsewhere() (mkdir gone; cd gone; rmdir ../gone; LANG=xx_XX.UTF-8 STARDUST_RESIDENT=off '"
+                        + Installation.home().resolve("ops/target/bin/stardust") + "' \"$@\"); ";
+        assertRuns(run + comparedWithHost("elsewhere run --rm -i -e V -e LC_ALL busybox"), "same", false);
+        assertRuns(run + "elsewhere validate version 2>&1", "stardust: cannot read version: check the path", false);
     }
 
     /** Returns a script that runs {@code action} after the command's first output, and prints the command's exit code. */

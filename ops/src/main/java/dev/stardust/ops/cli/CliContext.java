@@ -1,12 +1,14 @@
 package dev.stardust.ops.cli;
 
 import dev.stardust.chunk.file.ProcessContext;
+import dev.stardust.vm.agent.GuestText;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.charset.Charset;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
@@ -101,6 +103,12 @@ public final class CliContext {
 
     /** The file that the user means. {@code -} stays as it is, because it stands for a standard stream. */
     Path path(String typed) {
+        if (GuestText.hasRawBytes(typed)) {
+            throw new CliException(
+                    CliException.USAGE,
+                    "cannot use the path " + new String(GuestText.bytes(typed), StandardCharsets.UTF_8)
+                            + ": it is not valid UTF-8. Rename the file, or use a symbolic link to it");
+        }
         Path path = typed.equals("-") ? Path.of(typed) : children.directory().resolve(typed);
         if (launcher != null && isSpecial(path.normalize())) {
             requirePlainJvm();

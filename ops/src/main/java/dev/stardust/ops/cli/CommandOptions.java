@@ -62,8 +62,9 @@ final class CommandOptions {
 
     /** Adds these options to an API request. */
     void addTo(Map<String, Object> order) {
-        Map<String, String> environment =
-                environment(variables, files, CliContext.current().environment());
+        Map<String, String> environment = variables.isEmpty() && files.isEmpty()
+                ? Map.of()
+                : environment(variables, files, CallerInput.environment());
         if (!environment.isEmpty()) {
             order.put("env", environment);
         }

@@ -11,7 +11,6 @@ import java.nio.charset.Charset;
 import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.util.Arrays;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -57,7 +56,7 @@ final class LauncherConnection {
     private final String terminals;
     private final Path directory;
     private final List<String> arguments;
-    private final Map<String, String> environment = new HashMap<>();
+    private final Map<String, String> environment;
     private volatile IntConsumer signalHandler = number -> {};
 
     /** Reads the command. Fails if the launcher does not know the secret. */
@@ -70,17 +69,11 @@ final class LauncherConnection {
                 || !MessageDigest.isEqual(secret, Arrays.copyOf(bytes, secret.length))) {
             throw new IOException("the launcher sent a wrong secret");
         }
-        List<String> texts =
-                List.of(new String(bytes, secret.length, bytes.length - secret.length - 1, Charset.defaultCharset())
-                        .split("\0", -1));
+        List<String> texts = CallerInput.texts(Arrays.copyOfRange(bytes, secret.length, bytes.length));
         terminals = texts.get(0);
         directory = Path.of(texts.get(1));
         arguments = texts.subList(2, 2 + command.value());
-        texts.stream()
-                .skip(2L + command.value())
-                .map(variable -> variable.split("=", 2))
-                .filter(pair -> pair.length == 2)
-                .forEach(pair -> environment.putIfAbsent(pair[0], pair[1]));
+        environment = CallerInput.variables(texts.subList(2 + command.value(), texts.size()));
     }
 
     String[] arguments() {

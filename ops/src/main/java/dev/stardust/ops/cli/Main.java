@@ -2,6 +2,7 @@ package dev.stardust.ops.cli;
 
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.io.UncheckedIOException;
 import java.nio.charset.Charset;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.NoSuchFileException;
@@ -40,7 +41,8 @@ public final class Main {
     private Main() {}
 
     /** Runs one command and exits: 2 for a usage error, 3 not found, 4 conflict, 5 timeout, 6 refused. */
-    public static void main(String[] typed) {
+    public static void main(String[] decoded) {
+        String[] typed = CallerInput.arguments(decoded);
         configureParser();
         int code = runTyped(typed);
         ResidentStarter.after(typed);
@@ -112,8 +114,16 @@ public final class Main {
         addCommands(line, args);
         HelpLayout.apply(line);
         CliContext context = CliContext.current();
+        // An argument such as curl's @body.json is not the name of a file with more arguments.
+        line.setExpandAtFiles(false);
+        line.registerConverter(Path.class, typed -> {
+            try {
+                return context.path(typed);
+            } catch (CliException e) {
+                throw new CommandLine.TypeConversionException(e.getMessage());
+            }
+        });
         if (!context.ownsProcess()) {
-            line.registerConverter(Path.class, context::path);
             line.setOut(new PrintWriter(context.out(), true, Charset.defaultCharset()));
             line.setErr(new PrintWriter(context.err(), true, Charset.defaultCharset()));
         }
@@ -154,6 +164,8 @@ public final class Main {
         if (failure instanceof CliException e) {
             err.println("stardust: " + prefix + e.getMessage());
             code = e.exitCode();
+        } else if (failure instanceof UncheckedIOException e) {
+            code = report(e.getCause(), prefix, err);
         } else if (failure instanceof IOException e) {
             boolean full = String.valueOf(e.getMessage()).contains("No space left on device");
             err.println("stardust: " + prefix + e.getMessage() + (full ? ": free some space there and try again" : ""));

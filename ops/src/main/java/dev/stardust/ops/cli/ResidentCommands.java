@@ -1,6 +1,5 @@
 package dev.stardust.ops.cli;
 
-import java.util.Arrays;
 import java.util.Set;
 import java.util.regex.Pattern;
 
@@ -29,8 +28,7 @@ final class ResidentCommands {
 
     static boolean includes(String... typed) {
         String[] args = ShortForms.spelledOut(typed);
-        // picocli reads the file of an argument @FILE from the JVM's working directory.
-        if (args.length == 0 || Main.worksOnStore(args) || Arrays.stream(args).anyMatch(arg -> arg.startsWith("@"))) {
+        if (args.length == 0 || Main.worksOnStore(args)) {
             return false;
         }
         return ALL.contains(args[0])

@@ -31,7 +31,7 @@ class ResidentCommandsTest {
         "pack web, false",
         "snapshot export web-1, false",
         "images --store=here, false",
-        "ps @options, false",
+        "exec web curl -d @body, true",
         "cp a -- --help, false"
     })
     void commandsThatUseLocalResourcesAreExcluded(String command, boolean resident) {

@@ -87,7 +87,7 @@ final class AgentFields {
         if (text.indexOf(0) >= 0) {
             throw new IllegalArgumentException("the text contains a NUL character");
         }
-        return add(tag, text.getBytes(StandardCharsets.UTF_8));
+        return add(tag, GuestText.bytes(text));
     }
 
     /** Returns the payload. @throws IllegalArgumentException if it does not fit in a frame */
