@@ -45,6 +45,9 @@ public final class MigrationTargetCore extends MigrationCore {
     /** Set when the source has reported that the attempt is open. */
     private boolean offered;
 
+    /** Why the copy of an aborted attempt could not be discarded, or empty. */
+    private String cleanupFailure = "";
+
     /** Set while the attempt is open and the guest is known to run here. Only a commit may follow. */
     private boolean ahead;
 
@@ -334,6 +337,11 @@ public final class MigrationTargetCore extends MigrationCore {
             emit(new Effect.Report(phase(), "the guest could not be resumed yet: " + reason));
             setTimer(RESUME_TIMER, limits.retryMs());
         } else {
+            if (failed instanceof DiscardIncoming && !committed) {
+                // The cleanup may keep failing, and the source must not wait for it to learn the cause.
+                cleanupFailure = reason;
+                tell(attempt.source(), new PeerMessage.Aborted(attempt, abortReason));
+            }
             emit(new Effect.Report(phase(), reason));
             retryWorker();
         }
@@ -374,7 +382,12 @@ public final class MigrationTargetCore extends MigrationCore {
     @Override
     void onPeer(PeerMessage message) {
         if (!message.attempt().equals(attempt)) {
-            if (message instanceof PeerMessage.Offer) {
+            if (message instanceof PeerMessage.Offer && !cleanupFailure.isEmpty()) {
+                tell(
+                        message.attempt().source(),
+                        new PeerMessage.Refused(
+                                message.attempt(), "it cannot clean up after an earlier attempt: " + cleanupFailure));
+            } else if (message instanceof PeerMessage.Offer) {
                 abort("the source started another migration attempt");
             }
             return;

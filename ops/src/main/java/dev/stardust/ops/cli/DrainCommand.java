@@ -79,7 +79,7 @@ final class DrainCommand extends ResultCommand<Drain> {
                     CliException.REFUSED,
                     "could not move " + stuck + " off " + drain.host()
                             + ". The drain retries every 30 s: fix the cause, or"
-                            + " restart on that host with 'stardust node ready " + drain.host() + "'");
+                            + " cancel the drain with 'stardust node ready " + drain.host() + "'");
         }
         if (drain.deadline() == null && all(drain, "rests", "stays", "stuck")) {
             throw new CliException(

@@ -16,6 +16,7 @@ import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Drain;
 import dev.stardust.ops.resource.Nodes.Leaving;
 import dev.stardust.scheduler.placement.DrainPlan;
+import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.DrainEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -118,7 +119,7 @@ final class HostRoutes {
                     .thenCompose(views -> {
                         List<CompletableFuture<Leaving>> vms =
                                 DrainPlan.of(picture, host, views, System.currentTimeMillis()).stream()
-                                        .map(step -> describe(picture, host, step))
+                                        .map(step -> describe(picture, host, step, views.get(step.vm())))
                                         .toList();
                         return CompletableFuture.allOf(vms.toArray(CompletableFuture[]::new))
                                 .thenApply(done -> new Drain(
@@ -142,9 +143,11 @@ final class HostRoutes {
     }
 
     /** Only the source host knows why a migration failed. */
-    private CompletableFuture<Leaving> describe(Picture picture, String host, DrainPlan.Step step) {
+    private CompletableFuture<Leaving> describe(Picture picture, String host, DrainPlan.Step step, VmView view) {
+        boolean waitsToMigrate = step.fate() == DrainPlan.Fate.QUEUED
+                || (step.fate() == DrainPlan.Fate.STUCK && !DrainPlan.isRelocatable(picture, view));
         return picture.find(Kind.MIGRATIONS, step.vm())
-                .filter(last -> step.fate() == DrainPlan.Fate.QUEUED && "aborted".equals(last.state()))
+                .filter(last -> waitsToMigrate && "aborted".equals(last.state()))
                 .map(last -> node.get()
                         .hosts()
                         .<Migrations.Command, MigrationProgress>ask(
@@ -153,12 +156,11 @@ final class HostRoutes {
                                 POLL_TIMEOUT,
                                 "reading the result of a migration",
                                 replyTo -> new Migrations.GetProgress(last.attempt(), replyTo))
-                        .handle((progress, failure) -> "its last migration failed"
-                                + (failure == null
-                                                && progress.known()
-                                                && !progress.detail().isEmpty()
-                                        ? ": " + progress.detail()
-                                        : "")))
+                        .handle((progress, failure) -> failure == null
+                                        && progress.known()
+                                        && !progress.detail().isEmpty()
+                                ? "its last migration failed: " + progress.detail()
+                                : step.why().isEmpty() ? "its last migration failed" : step.why()))
                 .orElse(CompletableFuture.completedStage(step.why()))
                 .thenApply(why -> new Leaving(
                         step.vm(), step.fate().name().toLowerCase(Locale.ROOT), picture.hostName(step.to()), why))

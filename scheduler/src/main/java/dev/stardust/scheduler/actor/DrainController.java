@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.cluster.registry.Change;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.DrainPlan.Fate;
@@ -19,7 +20,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
-import java.util.function.BiConsumer;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
@@ -27,11 +30,15 @@ import java.util.function.Function;
 final class DrainController {
     private static final int MAX_CONCURRENT_MOVES = 2;
     private static final long RETRY_INTERVAL_MS = 30_000;
+
+    /** After this many failed migrations, the VM is reported as stuck. */
+    private static final int MAX_FAILURES = 2;
+
     private static final Duration STOP_TIMEOUT = Duration.ofSeconds(30);
 
     private final Catalog catalog;
     private final HostDesk hosts;
-    private final BiConsumer<Attempt, String> move;
+    private final BiFunction<Attempt, String, CompletionStage<Scheduler.Decided>> move;
     private final Consumer<Attempt> relocate;
 
     /**
@@ -39,7 +46,17 @@ final class DrainController {
      */
     private final Map<Map.Entry<String, Placement>, Long> triedMs = new HashMap<>();
 
-    DrainController(Catalog catalog, HostDesk hosts, BiConsumer<Attempt, String> move, Consumer<Attempt> relocate) {
+    /** The migrations of each VM from its placement during the current drain. */
+    private final Map<Map.Entry<String, Placement>, Tries> migrations = new ConcurrentHashMap<>();
+
+    /** @param refusal why the last migration could not start; empty if it started */
+    private record Tries(int count, String refusal) {}
+
+    DrainController(
+            Catalog catalog,
+            HostDesk hosts,
+            BiFunction<Attempt, String, CompletionStage<Scheduler.Decided>> move,
+            Consumer<Attempt> relocate) {
         this.catalog = catalog;
         this.hosts = hosts;
         this.move = move;
@@ -49,6 +66,11 @@ final class DrainController {
     /** Starts the next moves without blocking. A host that does not respond is queried again on the next call. */
     void tick() {
         Picture picture = catalog.now();
+        migrations
+                .keySet()
+                .removeIf(placed -> !placed.getValue()
+                                .equals(picture.placements().get(placed.getKey()))
+                        || picture.find(Kind.DRAINS, placed.getValue().host()).isEmpty());
         for (String host : picture.all(Kind.DRAINS).keySet()) {
             if (picture.living().contains(host)) {
                 hosts.look(host).thenCompose(views -> catalog.current()
@@ -89,9 +111,32 @@ final class DrainController {
             if (DrainPlan.isRelocatable(picture, views.get(step.vm()))) {
                 relocate.accept(attempt);
             } else {
-                move.accept(attempt, "because " + picture.hostName(host) + " is drained");
+                migrate(picture, attempt, Map.entry(step.vm(), from));
             }
         }
+    }
+
+    /** The VM is still at its placement, so all earlier attempts have failed. */
+    private void migrate(Picture picture, Attempt attempt, Map.Entry<String, Placement> placed) {
+        Tries earlier = migrations.getOrDefault(placed, new Tries(0, ""));
+        if (earlier.count() >= MAX_FAILURES) {
+            catalog.change(
+                    "recording the failed migration of VM " + attempt.vm(),
+                    now -> failure(now, attempt, earlier.refusal()));
+        }
+        migrations.put(placed, new Tries(earlier.count() + 1, ""));
+        move.apply(attempt, "because " + picture.hostName(attempt.source()) + " is drained")
+                .thenAccept(decided -> migrations.computeIfPresent(
+                        placed,
+                        (same, tries) -> new Tries(tries.count(), decided.code() == null ? "" : decided.message())));
+    }
+
+    private static Change<Void> failure(Picture now, Attempt attempt, String refusal) {
+        String cause = refusal.isEmpty() ? "see 'stardust events " + attempt.vm() + "'" : refusal;
+        return new Change<>(
+                List.of(now.unchanged(Kind.DRAINS, attempt.source())),
+                DrainPlan.recordFailure(now, attempt.source(), attempt.vm(), cause),
+                null);
     }
 
     private static boolean mustStopFirst(Picture picture, VmView view) {

@@ -24,14 +24,12 @@ import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Keeping;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 
@@ -176,15 +174,9 @@ record Relocate(
 
     /** Releases the reservation, and records the cause for {@code drain} to report. */
     Change<Void> failure(Picture now, String cause) {
-        Set<String> onHost = now.placements().entrySet().stream()
-                .filter(placed -> placed.getValue().host().equals(attempt.source()))
-                .map(Map.Entry::getKey)
-                .collect(Collectors.toSet());
         List<Op> ops =
                 new ArrayList<>(DrainPlan.cancelRelocation(now, attempt.vm()).then());
-        now.find(Kind.DRAINS, attempt.source())
-                .ifPresent(drain ->
-                        ops.add(Kind.DRAINS.put(attempt.source(), drain.withFailedMove(attempt.vm(), cause, onHost))));
+        ops.addAll(DrainPlan.recordFailure(now, attempt.source(), attempt.vm(), cause));
         return whileReserved(now, ops);
     }
 

@@ -36,6 +36,7 @@ import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
+import org.apache.pekko.actor.typed.javadsl.AskPattern;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 
@@ -169,8 +170,16 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         ActorRef<Command> self = context.getSelf();
         ActorRef<Decided> nobody = context.getSystem().ignoreRef();
         BiConsumer<Attempt, String> move = (attempt, why) -> self.tell(new Move(attempt, why, nobody));
+        var timers = context.getSystem().scheduler();
         drains = new DrainController(
-                catalog, this.hosts, move, attempt -> self.tell(new Relocate(attempt, events, resize, nobody)));
+                catalog,
+                this.hosts,
+                (attempt, why) -> AskPattern.ask(
+                        self,
+                        replyTo -> new Move(attempt, why, replyTo),
+                        Duration.ofMillis(Move.RESERVATION_TTL_MS),
+                        timers),
+                attempt -> self.tell(new Relocate(attempt, events, resize, nobody)));
         rebalancer = new Rebalancer(catalog, this.hosts, move);
     }
 

@@ -2,6 +2,7 @@ package dev.stardust.scheduler.placement;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.DrainEntry;
@@ -13,6 +14,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
 
 /**
  * Decides what happens to each VM on a drained host: it moves, is shut down or stays. The plan keeps no state of its
@@ -35,7 +38,7 @@ public final class DrainPlan {
         STAYS,
         /** The VM is not running, and its disks stay on the host. */
         RESTS,
-        /** The VM is stopped, and its last move failed. The move is retried. */
+        /** The last move of a stopped VM failed, or the last migrations of a running VM did. The move is retried. */
         STUCK
     }
 
@@ -70,7 +73,10 @@ public final class DrainPlan {
             if (decision instanceof Decision.Placed placed) {
                 String vm = placed.demand().vm();
                 steps.add(picture.find(Kind.DRAINS, host)
-                        .filter(drain -> isStopped(views.get(vm)))
+                        // A deadline ends the wait for a running VM.
+                        .filter(drain -> isStopped(views.get(vm))
+                                || (drain.stopAtMs() == null
+                                        && !movesByRestart(picture.vms().get(vm))))
                         .map(DrainEntry::failedMoves)
                         .map(failed -> failed.get(vm))
                         .map(cause -> new Step(vm, Fate.STUCK, placed.hostId(), "its last move failed: " + cause))
@@ -141,6 +147,17 @@ public final class DrainPlan {
     /** Whether a VM is stopped, waits for a restart by its policy, and may run on another host. */
     public static boolean isRelocatable(Picture picture, VmView view) {
         return isStopped(view) && view.toRun() && FailoverPlan.canMoveStopped(picture, view.name());
+    }
+
+    /** Returns the operations that record why a VM could not leave a host, if the host is still drained. */
+    public static List<Op> recordFailure(Picture picture, String host, String vm, String cause) {
+        Set<String> onHost = picture.placements().entrySet().stream()
+                .filter(placed -> placed.getValue().host().equals(host))
+                .map(Map.Entry::getKey)
+                .collect(Collectors.toSet());
+        return picture.find(Kind.DRAINS, host).stream()
+                .<Op>map(drain -> Kind.DRAINS.put(host, drain.withFailedMove(vm, cause, onHost)))
+                .toList();
     }
 
     /**

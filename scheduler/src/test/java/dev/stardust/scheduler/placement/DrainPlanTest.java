@@ -24,6 +24,7 @@ import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Rules;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 
 final class DrainPlanTest {
@@ -69,6 +70,21 @@ final class DrainPlanTest {
         assertEquals(Fate.RESTS, fateOfStoppedVm(false));
         assertEquals(Fate.RESTS, fateOfStoppedVm(true, Kind.VMS.put("web", restarting(Rules.Origin.HOST))));
         assertEquals(Fate.RESTS, fateOfStoppedVm(true, host("target", 32, HostEntry.LEVEL)));
+    }
+
+    @Test
+    void runningVmIsStuckAfterFailedMigrationsUnlessADeadlineWillStopIt() {
+        VmView running = new VmView("web", "running", "", 1, 0, "", 0, "", null, null, true, 0);
+        Function<DrainEntry, DrainPlan.Step> step =
+                drain -> DrainPlan.of(picture(Kind.DRAINS.put("source", drain)), "source", Map.of("web", running), 1)
+                        .get(0);
+        Map<String, String> failed = Map.of("web", "disk full");
+
+        assertEquals(Fate.QUEUED, step.apply(new DrainEntry(null)).fate());
+        assertEquals(Fate.QUEUED, step.apply(new DrainEntry(2L, failed)).fate());
+        assertEquals(
+                new DrainPlan.Step("web", Fate.STUCK, "target", "its last move failed: disk full"),
+                step.apply(new DrainEntry(null, failed)));
     }
 
     @Test

@@ -9,7 +9,8 @@ import java.util.TreeMap;
  * away.
  *
  * @param stopAtMs when the remaining VMs are shut down, in ms since 1970; null for never
- * @param failedMoves why the last move of a stopped VM failed, by VM; null if no such move has failed
+ * @param failedMoves why the last move of a VM failed, by VM; null if none has. A running VM is listed only after
+ *     repeated failures
  */
 public record DrainEntry(Long stopAtMs, Map<String, String> failedMoves) {
     /** With {@link #MAX_CAUSE_CHARS}, keeps the entry below the size limit of a value in the cluster state. */
