@@ -43,7 +43,7 @@ final class BucketSite implements Site {
 
     @Override
     public void write(String path, byte[] bytes) throws IOException {
-        bucket.put(path, bytes);
+        bucket.publish(path, bytes, Repository.cacheControl(path));
         sizes.put(path, (long) bytes.length);
     }
 

@@ -3,7 +3,7 @@ package dev.stardust.chunk.distribution;
 import java.io.IOException;
 
 /** A failure that an immediate retry cannot fix. The message is meant for the user. */
-public final class DistributionException extends IOException {
+public class DistributionException extends IOException {
     private static final long serialVersionUID = 1L;
 
     public DistributionException(String message) {

@@ -63,6 +63,11 @@ public final class Repository {
         return path.endsWith(".json") ? "application/json" : "application/octet-stream";
     }
 
+    /** Returns the {@code Cache-Control} header with which a file must be served. */
+    public static String cacheControl(String path) {
+        return isImmutable(path) ? "public, max-age=31536000, immutable" : "no-cache";
+    }
+
     public static String namePath(String name) {
         return "names/" + name + ".json";
     }
@@ -79,22 +84,34 @@ public final class Repository {
     /** Returns an image's name file. A pinned version that has none counts as unsigned. */
     public NameFile resolve(ImageAddress address) throws IOException {
         if (address.pinned() != null) {
-            return nameFile(versionPath(address.name(), address.pinned()), address.name())
+            return unlessForbidden(
+                            () -> nameFile(versionPath(address.name(), address.pinned()), address.name()),
+                            Optional.<NameFile>empty())
                     .filter(file -> file.manifest().equals(address.pinned()))
                     .orElse(new NameFile(address.name(), address.pinned()));
         }
-        return name(address.name())
+        return nameFile(namePath(address.name()), address.name())
                 .orElseThrow(
                         () -> new ClusterException(
                                 ErrorCode.NOT_FOUND,
                                 "there is no published image " + address.name() + ": "
                                         + describe(namePath(address.name()))
-                                        + " is missing or not readable. Use the address that 'stardust image push' printed."
+                                        + " is missing. Use the address that 'stardust image push' printed."
                                         + " For a disk file, use 'stardust image import'; for an OCI registry, omit the scheme"));
     }
 
+    /** Returns the version that a push replaces. */
     Optional<NameFile> name(String name) throws IOException {
-        return nameFile(namePath(name), name);
+        return unlessForbidden(() -> nameFile(namePath(name), name), Optional.empty());
+    }
+
+    /** Looks for an optional file. A public bucket that may not be listed responds to a missing file with 403. */
+    private static <T> T unlessForbidden(Attempt<T> lookup, T missing) throws IOException {
+        try {
+            return lookup.run();
+        } catch (ForbiddenException e) {
+            return missing;
+        }
     }
 
     private Optional<NameFile> nameFile(String path, String name) throws IOException {
@@ -163,8 +180,9 @@ public final class Repository {
 
     /** Returns the manifests that were pushed last, newest first. A web server cannot list them. */
     List<ChunkId> recent() throws IOException {
-        byte[] bytes =
-                retrying(RECENT, () -> read(RECENT, MAX_SMALL_FILE_BYTES)).orElse(new byte[0]);
+        byte[] bytes = unlessForbidden(
+                        () -> retrying(RECENT, () -> read(RECENT, MAX_SMALL_FILE_BYTES)), Optional.<byte[]>empty())
+                .orElse(new byte[0]);
         try {
             return Documents.parse(bytes, RECENT_FORMAT, RECENT, json -> json.path("manifests")
                     .valueStream()
@@ -192,7 +210,7 @@ public final class Repository {
     }
 
     boolean has(BlobRef blob) throws IOException {
-        return retrying(blob.path(), () -> site.has(blob.path(), blob.sizeBytes()));
+        return unlessForbidden(() -> retrying(blob.path(), () -> site.has(blob.path(), blob.sizeBytes())), false);
     }
 
     BlobRef putBlob(byte[] content) throws IOException {
@@ -248,7 +266,7 @@ public final class Repository {
     }
 
     private DistributionException missing(String path) {
-        return new DistributionException(describe(path) + " is missing or not readable: push the image again");
+        return new DistributionException(describe(path) + " is missing: push the image again");
     }
 
     private String describe(String path) {

@@ -31,8 +31,7 @@ public final class WebSite implements Site {
 
     private static final int MAX_REDIRECTS = 5;
     private static final Set<Integer> REDIRECTS = Set.of(301, 302, 303, 307, 308);
-    /** A public bucket that may not be listed responds to a missing file with 403. */
-    private static final Set<Integer> ABSENT = Set.of(403, 404, 410);
+    private static final Set<Integer> ABSENT = Set.of(404, 410);
 
     private static final Set<Integer> TEMPORARY = Set.of(408, 429, 500, 502, 503, 504);
 
@@ -125,6 +124,9 @@ public final class WebSite implements Site {
                 if (ABSENT.contains(status)) {
                     return Optional.empty();
                 }
+                if (status == HttpURLConnection.HTTP_FORBIDDEN) {
+                    throw new ForbiddenException(this + "/" + path);
+                }
                 if (!REDIRECTS.contains(status) || location == null) {
                     throw failure(
                             status,
@@ -174,6 +176,7 @@ public final class WebSite implements Site {
             request.setDoOutput(true);
             request.setFixedLengthStreamingMode(bytes.length);
             request.setRequestProperty("Content-Type", Repository.contentType(path));
+            request.setRequestProperty("Cache-Control", Repository.cacheControl(path));
         });
         try {
             try (OutputStream out = http.getOutputStream()) {
@@ -221,7 +224,7 @@ public final class WebSite implements Site {
     }
 
     private IOException failure(int status, String method, String path, String remedy) {
-        return TEMPORARY.contains(status) || status < 0
+        return TEMPORARY.contains(status) || HttpAccess.isOriginFailure(status) || status < 0
                 ? new IOException("the server returned HTTP " + status)
                 : new DistributionException(
                         method + " " + this + "/" + path + " returned HTTP " + status + ": " + remedy);

@@ -35,6 +35,11 @@ public final class HttpAccess {
         return new HttpAccess(System.getenv(), null);
     }
 
+    /** Returns whether a CDN reports that it could not get a response from the server behind it. A retry may succeed. */
+    public static boolean isOriginFailure(int status) {
+        return status >= 520 && status <= 524;
+    }
+
     public Proxies proxies() {
         return proxies;
     }

@@ -18,6 +18,9 @@ import java.util.Optional;
  * <p>Internal: not part of the supported API.
  */
 public final class Proxies {
+    /** Identifies Stardust in every request. */
+    public static final String USER_AGENT = "stardust";
+
     /** Ignores the environment. */
     public static final Proxies NONE = new Proxies(Map.of());
 
@@ -93,7 +96,12 @@ public final class Proxies {
      *
      * @throws ConnectionSetupException if the proxy is the cause of a failure
      */
-    public HttpURLConnection connect(URI target, Request request) throws IOException {
+    public HttpURLConnection connect(URI target, Request given) throws IOException {
+        Request request = http -> {
+            // CDNs block Java's default as a bot.
+            http.setRequestProperty("User-Agent", USER_AGENT);
+            given.configure(http);
+        };
         if (isProxied(target)) {
             return proxyFor(target).connect(target, request);
         }

@@ -75,7 +75,6 @@ final class Http {
         http.setReadTimeout(READ_MS);
         http.setUseCaches(false);
         http.setRequestMethod(method);
-        http.setRequestProperty("User-Agent", "stardust");
         http.setRequestProperty("Accept", "*/*");
         headers.forEach(http::setRequestProperty);
     }

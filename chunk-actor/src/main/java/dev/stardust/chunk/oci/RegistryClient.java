@@ -127,7 +127,10 @@ final class RegistryClient {
                             "the registry " + source.host() + " redirected more than " + MAX_REDIRECTS + " times");
                 }
                 at = requests.follow(at, location);
-            } else if ((status == HTTP_TOO_MANY || status == HttpURLConnection.HTTP_UNAVAILABLE) && tries < TRIES) {
+            } else if ((status == HTTP_TOO_MANY
+                            || status == HttpURLConnection.HTTP_UNAVAILABLE
+                            || HttpAccess.isOriginFailure(status))
+                    && tries < TRIES) {
                 await(http, tries++);
             } else {
                 return http;

@@ -50,6 +50,11 @@ public interface Bucket {
         put(key, content, content.length);
     }
 
+    /** Like {@link #put}, with the {@code Cache-Control} header for downloads. A bucket without HTTP ignores it. */
+    default void publish(String key, byte[] content, String cacheControl) throws IOException {
+        put(key, content);
+    }
+
     /** Lists all objects whose keys start with the prefix. */
     List<Item> list(String prefix) throws IOException;
 

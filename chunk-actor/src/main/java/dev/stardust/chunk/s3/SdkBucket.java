@@ -1,6 +1,7 @@
 package dev.stardust.chunk.s3;
 
 import dev.stardust.chunk.http.HttpAccess;
+import dev.stardust.chunk.http.Proxies;
 import dev.stardust.cluster.protocol.Causes;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -20,6 +21,7 @@ import software.amazon.awssdk.awscore.defaultsmode.DefaultsMode;
 import software.amazon.awssdk.awscore.retry.AwsRetryStrategy;
 import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
 import software.amazon.awssdk.core.checksums.ResponseChecksumValidation;
+import software.amazon.awssdk.core.client.config.SdkAdvancedClientOption;
 import software.amazon.awssdk.core.exception.NonRetryableException;
 import software.amazon.awssdk.core.exception.RetryableException;
 import software.amazon.awssdk.core.exception.SdkException;
@@ -88,8 +90,11 @@ final class SdkBucket implements Bucket {
                 .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED)
                 .serviceConfiguration(s3 -> s3.chunkedEncodingEnabled(false).profileFile(noProfiles))
                 .overrideConfiguration(options -> options.defaultProfileFile(noProfiles)
+                        .putAdvancedOption(SdkAdvancedClientOption.USER_AGENT_PREFIX, Proxies.USER_AGENT)
                         .retryStrategy(AwsRetryStrategy.standardRetryStrategy().toBuilder()
                                 .maxAttempts(ATTEMPTS)
+                                .retryOnException(failure -> failure instanceof S3Exception response
+                                        && HttpAccess.isOriginFailure(response.statusCode()))
                                 .circuitBreakerEnabled(false)
                                 .throttlingBackoffStrategy(BackoffStrategy.exponentialDelayHalfJitter(
                                         Duration.ofMillis(250), Duration.ofSeconds(2)))
@@ -165,11 +170,22 @@ final class SdkBucket implements Bucket {
 
     @Override
     public void put(String key, byte[] content, int length) throws IOException {
+        put(key, content, length, null);
+    }
+
+    @Override
+    public void publish(String key, byte[] content, String cacheControl) throws IOException {
+        put(key, content, content.length, cacheControl);
+    }
+
+    private void put(String key, byte[] content, int length, String cacheControl) throws IOException {
         String md5 = Md5Utils.md5AsBase64(new ByteArrayInputStream(content, 0, length));
         try {
             client().putObject(
-                            request ->
-                                    request.bucket(url.bucket()).key(root + key).contentMD5(md5),
+                            request -> request.bucket(url.bucket())
+                                    .key(root + key)
+                                    .contentMD5(md5)
+                                    .cacheControl(cacheControl),
                             RequestBody.fromContentProvider(
                                     () -> new ByteArrayInputStream(content, 0, length),
                                     length,

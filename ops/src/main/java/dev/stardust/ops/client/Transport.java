@@ -165,6 +165,7 @@ final class Transport {
         http.setConnectTimeout(Math.min(CONNECT_TIMEOUT_MS, deadline.remainingMs()));
         http.setReadTimeout(deadline.remainingMs());
         http.setRequestMethod(method);
+        http.setRequestProperty("User-Agent", "stardust-client");
         http.setRequestProperty("Authorization", "Bearer " + token);
         http.setRequestProperty("X-Stardust-User", escape(System.getProperty("user.name", "")));
         return http;

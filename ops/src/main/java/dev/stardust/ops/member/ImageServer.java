@@ -97,9 +97,7 @@ final class ImageServer implements AutoCloseable {
             }
             request.contentType(Repository.contentType(path))
                     .header("Accept-Ranges", "bytes")
-                    .header(
-                            "Cache-Control",
-                            Repository.isImmutable(path) ? "public, max-age=31536000, immutable" : "no-cache");
+                    .header("Cache-Control", Repository.cacheControl(path));
             request.res().setContentLengthLong(end - from);
             if (request.method() == HandlerType.GET) {
                 InputStream in = Channels.newInputStream(file.position(from));
