@@ -147,6 +147,8 @@ class RegistryTest {
                         "amd64",
                         "config",
                         Map.of(
+                                "Labels",
+                                Map.of("team", "a"),
                                 "Cmd",
                                 List.of("/bin/hello"),
                                 "Env",
@@ -212,7 +214,7 @@ class RegistryTest {
         JsonNode config =
                 JSON.readTree(skopeo("inspect", "--config", "--tls-verify=false", "--creds=ann:pass", at("copy:2")));
         assertEquals(
-                "{\"User\":\"7\",\"Env\":[\"A=b c\"],\"Cmd\":[\"/bin/hello\"],\"WorkingDir\":\"/bin\"}",
+                "{\"User\":\"7\",\"Env\":[\"A=b c\"],\"Cmd\":[\"/bin/hello\"],\"WorkingDir\":\"/bin\",\"Labels\":{\"team\":\"a\"}}",
                 config.path("config").toString());
         Path copy = folder.resolve("copy");
         skopeo("copy", "--src-tls-verify=false", "--src-creds=ann:pass", at("copy:2"), "dir:" + copy);

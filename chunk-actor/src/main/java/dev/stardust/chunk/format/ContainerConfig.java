@@ -20,6 +20,7 @@ import java.util.regex.Pattern;
  * @param user the user's name or id, optionally with :GROUP; null for root
  * @param stopSignal the signal that stops the container, or null
  * @param steps the build history, oldest first; may be empty
+ * @param metadata the other fields, as {@link ImageMetadata} selects them; null if they were not read
  */
 public record ContainerConfig(
         List<String> command,
@@ -28,7 +29,8 @@ public record ContainerConfig(
         String folder,
         String user,
         String stopSignal,
-        List<BuildStep> steps) {
+        List<BuildStep> steps,
+        JsonNode metadata) {
     private static final int MAX_TEXTS = 256;
     private static final int MAX_TEXT = 4096;
 
@@ -47,6 +49,18 @@ public record ContainerConfig(
         steps = List.copyOf(steps);
     }
 
+    /** Creates a configuration without metadata. */
+    public ContainerConfig(
+            List<String> command,
+            int entrypoint,
+            Map<String, String> variables,
+            String folder,
+            String user,
+            String stopSignal,
+            List<BuildStep> steps) {
+        this(command, entrypoint, variables, folder, user, stopSignal, steps, null);
+    }
+
     /** Creates a configuration without build history. */
     ContainerConfig(
             List<String> command,
@@ -58,9 +72,17 @@ public record ContainerConfig(
         this(command, entrypoint, variables, folder, user, stopSignal, List.of());
     }
 
-    /** Returns a copy with this build history. */
-    ContainerConfig builtIn(List<BuildStep> others) {
-        return new ContainerConfig(command, entrypoint, variables, folder, user, stopSignal, others);
+    /** Returns a copy with the build history and the metadata of an image's whole configuration. */
+    ContainerConfig describedBy(JsonNode configuration) {
+        return new ContainerConfig(
+                command,
+                entrypoint,
+                variables,
+                folder,
+                user,
+                stopSignal,
+                BuildStep.of(configuration),
+                ImageMetadata.of(configuration));
     }
 
     /**

@@ -73,7 +73,7 @@ final class ContainerImage {
     }
 
     ContainerConfig config(Parts parts) throws BadArchiveException {
-        return ContainerConfig.of(name, parts.config().path("config")).builtIn(BuildStep.of(parts.config()));
+        return ContainerConfig.of(name, parts.config().path("config")).describedBy(parts.config());
     }
 
     /** Applies one layer, and returns the SHA-256 of its tar. */

@@ -49,7 +49,12 @@ public final class ExtFiles {
             Pattern.compile("(?:\\(New-style\\) )?Device major/minor number: ([0-9]{1,9}):([0-9]{1,9}) .*");
     private static final Pattern TARGET = Pattern.compile("Fast link dest: \"(.*)\"");
     private static final String XATTRS = "Extended attributes:";
-    private static final Pattern XATTR = Pattern.compile(" +([A-Za-z0-9_.:@-]+) \\([0-9]+\\).*");
+
+    /** The name is printable ASCII without the characters that debugfs, {@link #REQUEST} or a pax record would misread. */
+    private static final Pattern XATTR = Pattern.compile(" +([a-z]+\\.[ -~&&[^\"<=^]]+?) \\([0-9]+\\).*");
+
+    /** How debugfs prints a UTF-8 sequence. It cannot be asked for such a name. */
+    private static final Pattern NOT_ASCII = Pattern.compile("M-.M-");
 
     /** The image argument for debugfs, including options. */
     private final String image;
@@ -234,7 +239,9 @@ public final class ExtFiles {
                 node.to(FileNames.ofLatin1(target.group(1)));
             } else if (line.equals(XATTRS)) {
                 xattrs.put(inode, new ArrayList<>());
-            } else if (xattr.matches() && xattrs.containsKey(inode)) {
+            } else if (xattr.matches()
+                    && xattrs.containsKey(inode)
+                    && !NOT_ASCII.matcher(xattr.group(1)).find()) {
                 xattrs.get(inode).add(xattr.group(1));
             }
         });
@@ -310,7 +317,7 @@ public final class ExtFiles {
             all.removeIf(wanted.negate());
             Collections.sort(all);
             for (int i = 0; i < all.size(); i++) {
-                requests.add("ea_get -f \"" + copy(inode) + "." + i + "\" <" + inode + "> " + all.get(i));
+                requests.add("ea_get -f \"" + copy(inode) + "." + i + "\" <" + inode + "> \"" + all.get(i) + '"');
             }
         });
         runDebugfs(requests, (inode, line) -> {});

@@ -17,6 +17,8 @@ final class TreeDiff {
     private final Set<FileNode> changed = Collections.newSetFromMap(new IdentityHashMap<>());
 
     private final IdentityHashMap<FileNode, String> hashes = new IdentityHashMap<>();
+    private final IdentityHashMap<FileNode, FileNode> successors = new IdentityHashMap<>();
+    private final IdentityHashMap<FileNode, FileNode> predecessors = new IdentityHashMap<>();
     private int names;
 
     private TreeDiff() {}
@@ -39,12 +41,20 @@ final class TreeDiff {
         }
         if (before == null || !(before.equals(after) || same(before, after))) {
             changed.add(after);
+        } else if (!after.isDirectory() && !sameLinks(before, after)) {
+            changed.add(after);
         }
         if (after.isDirectory()) {
             for (String name : after.children().keySet()) {
                 compare(before == null ? null : before.child(name), after.child(name), depth + 1);
             }
         }
+    }
+
+    /** Returns false if an earlier name shows that equal files were linked, or that a link was replaced by a copy. */
+    private boolean sameLinks(FileNode before, FileNode after) {
+        boolean notSplit = successors.computeIfAbsent(before, first -> after).equals(after);
+        return predecessors.computeIfAbsent(after, first -> before).equals(before) && notSplit;
     }
 
     private FileNode changes(FileNode before, FileNode after) {

@@ -24,7 +24,9 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -224,11 +226,21 @@ public final class TreeImage {
     /** Writes the tree as a tar with extended attributes, and closes the stream. */
     public void exportTar(OutputStream to) throws IOException {
         try (TreeTar tar = new TreeTar(to, true)) {
+            // The listing has the metadata of a linked file only at its first name.
+            Map<String, FileNode> linked = new HashMap<>();
             forEach(entry -> {
                 if (entry.kind().equals(TreeEntry.LINK)) {
-                    tar.link(entry.path(), entry.target());
+                    linked.put(entry.target(), new FileNode(FileNode.Kind.REGULAR));
+                }
+                return true;
+            });
+            forEach(entry -> {
+                if (entry.kind().equals(TreeEntry.LINK)) {
+                    tar.write(entry.path(), linked.get(entry.target()), entry.target());
                 } else {
-                    tar.write(entry.path(), node(entry));
+                    FileNode node = node(entry);
+                    linked.replace(entry.path(), node);
+                    tar.write(entry.path(), node);
                 }
                 return true;
             });

@@ -37,11 +37,7 @@ final class TreeTar implements AutoCloseable {
         IdentityHashMap<FileNode, String> written = new IdentityHashMap<>();
         tree.walk((path, node) -> {
             String first = written.putIfAbsent(node, path);
-            if (first == null) {
-                write(path, node);
-            } else {
-                link(path, first);
-            }
+            write(path, node, first);
         });
     }
 
@@ -59,7 +55,7 @@ final class TreeTar implements AutoCloseable {
             if (node.isWhiteout()) {
                 write(path.substring(0, nameAt) + MergedTree.WHITEOUT + path.substring(nameAt), marker);
             } else if (first != null) {
-                link(path, first);
+                write(path, node, first);
             } else if (!path.isEmpty() || Overlay.setsRoot(node)) {
                 write(path, node);
             }
@@ -69,51 +65,45 @@ final class TreeTar implements AutoCloseable {
         });
     }
 
-    /** Writes a hard link to a file that was already written. */
-    void link(String path, String first) throws IOException {
-        String name = name(path, false);
-        String target = name(first, false);
-        boolean ownHeader = FileNames.isRaw(name + target);
-        if (ownHeader) {
-            ByteArrayOutputStream records = new ByteArrayOutputStream();
-            records.writeBytes(PaxRecords.of("path", name));
-            records.writeBytes(PaxRecords.of("linkpath", target));
-            putHeader(records);
-        }
-        TarArchiveEntry link = new TarArchiveEntry(ownHeader ? "./-" : name, TarConstants.LF_LINK);
-        link.setLinkName(ownHeader ? "./-" : target);
-        link.setLastModifiedTime(NO_TIME);
-        put(link, Content.NONE);
-    }
-
     /** Writes a file; the root's path is empty. */
     void write(String path, FileNode node) throws IOException {
+        write(path, node, null);
+    }
+
+    /**
+     * Writes a file, or a hard link to it if {@code first} is the path under which it was already written. A link
+     * repeats the file's metadata, because Docker and Podman apply the link's owner and mode to the file.
+     */
+    void write(String path, FileNode node, String first) throws IOException {
         String name = name(path, node.isDirectory());
-        boolean ownHeader = (xattrs && !node.xattrs().isEmpty()) || FileNames.isRaw(name + node.target());
+        String target = first == null ? node.target() : name(first, false);
+        Content content = first == null ? node.content() : Content.NONE;
+        boolean ownHeader = (xattrs && !node.xattrs().isEmpty()) || FileNames.isRaw(name + target);
         if (ownHeader) {
-            putHeader(name, node);
+            putHeader(name, target, node);
         }
-        TarArchiveEntry entry = new TarArchiveEntry(ownHeader ? "./-" : name, type(node.kind()));
+        TarArchiveEntry entry =
+                new TarArchiveEntry(ownHeader ? "./-" : name, first == null ? type(node.kind()) : TarConstants.LF_LINK);
         entry.setMode(node.mode());
         entry.setUserId(ownHeader ? 0 : node.uid());
         entry.setGroupId(ownHeader ? 0 : node.gid());
         entry.setLastModifiedTime(ownHeader ? NO_TIME : FileTime.from(node.modifiedS(), TimeUnit.SECONDS));
-        entry.setLinkName(ownHeader ? "" : node.target());
+        entry.setLinkName(ownHeader ? (first == null ? "" : "./-") : target);
         entry.setDevMajor(node.major());
         entry.setDevMinor(node.minor());
-        entry.setSize(node.content().sizeBytes());
+        entry.setSize(content.sizeBytes());
         // A file has only one pax header. If this class wrote it, the library must not add another.
         out.setBigNumberMode(
                 ownHeader ? TarArchiveOutputStream.BIGNUMBER_STAR : TarArchiveOutputStream.BIGNUMBER_POSIX);
-        put(entry, node.content());
+        put(entry, content);
     }
 
     /** Writes the pax header directly, because the library accepts only UTF-8 values. */
-    private void putHeader(String name, FileNode node) throws IOException {
+    private void putHeader(String name, String target, FileNode node) throws IOException {
         ByteArrayOutputStream records = new ByteArrayOutputStream();
         records.writeBytes(PaxRecords.of("path", name));
-        if (!node.target().isEmpty()) {
-            records.writeBytes(PaxRecords.of("linkpath", node.target()));
+        if (!target.isEmpty()) {
+            records.writeBytes(PaxRecords.of("linkpath", target));
         }
         records.writeBytes(PaxRecords.of("uid", node.uid()));
         records.writeBytes(PaxRecords.of("gid", node.gid()));

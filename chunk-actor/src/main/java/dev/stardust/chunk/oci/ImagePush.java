@@ -25,7 +25,7 @@ public final class ImagePush {
      * Packs the image.
      *
      * @param ext4 the file system
-     * @param run the run configuration: the {@code config} object of an image's configuration
+     * @param run an image's configuration without its platform and layers, or only its {@code config} object
      * @param folder a directory for temporary files
      */
     public ImagePush(Path ext4, JsonNode run, Path folder) throws IOException {

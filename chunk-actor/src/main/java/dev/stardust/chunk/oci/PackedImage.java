@@ -2,6 +2,7 @@ package dev.stardust.chunk.oci;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.format.ExtFiles;
 import dev.stardust.chunk.format.LayerTable;
@@ -26,12 +27,13 @@ import java.util.zip.GZIPOutputStream;
  */
 record PackedImage(List<Layer> layers, byte[] config) {
     private static final ObjectMapper JSON = new ObjectMapper();
+    private static final String EMPTY_LAYER = "empty_layer";
     private static final int BUFFER_BYTES = 1 << 16;
 
     /**
      * Converts a file system.
      *
-     * @param run the run configuration: the {@code config} object of an image's configuration
+     * @param run an image's configuration without its platform and layers, or only its {@code config} object
      * @param folder a directory for temporary files
      */
     static PackedImage of(Path ext4, JsonNode run, Path folder) throws IOException {
@@ -50,11 +52,39 @@ record PackedImage(List<Layer> layers, byte[] config) {
 
     private static PackedImage of(List<Layer> layers, JsonNode run) throws IOException {
         ObjectNode config = JSON.createObjectNode().put("architecture", "amd64").put("os", "linux");
-        config.set("config", run);
+        if (run instanceof ObjectNode whole && whole.has("config")) {
+            config.setAll(whole.deepCopy());
+        } else {
+            config.set("config", run);
+        }
+        if (config.get("history") instanceof ArrayNode history) {
+            matchLayers(history, layers.size());
+        }
         layers.stream()
                 .map(Layer::diffId)
                 .forEach(config.putObject("rootfs").put("type", "layers").putArray("diff_ids")::add);
         return new PackedImage(layers, JSON.writeValueAsBytes(config));
+    }
+
+    /**
+     * Docker and Podman require one step for each layer, apart from the steps that are marked as empty. The numbers
+     * differ if layers were merged, or if the history is incomplete. The layers then count as those of the last steps.
+     */
+    private static void matchLayers(ArrayNode history, int layers) {
+        if (history.valueStream().filter(step -> !step.has(EMPTY_LAYER)).count() == layers) {
+            return;
+        }
+        while (history.size() < layers) {
+            history.insertObject(0);
+        }
+        for (int i = 0; i < history.size(); i++) {
+            ObjectNode step = (ObjectNode) history.get(i);
+            if (i < history.size() - layers) {
+                step.put(EMPTY_LAYER, true);
+            } else {
+                step.remove(EMPTY_LAYER);
+            }
+        }
     }
 
     /** A gzipped tar, with its digests after and before compression. */

@@ -36,7 +36,7 @@ class BuildStepTest {
         assertEquals(
                 List.of(
                         new BuildStep("2024-01-01T00:00:00Z", "COPY app /", null),
-                        new BuildStep(null, "CMD [\"/app\"]", "buildkit")),
+                        new BuildStep(null, "CMD [\"/app\"]", "buildkit", true)),
                 steps(config));
         assertEquals(List.of(), steps(null));
     }

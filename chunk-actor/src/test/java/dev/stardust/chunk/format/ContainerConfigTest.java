@@ -132,9 +132,11 @@ class ContainerConfigTest {
         Path between = Files.createDirectory(dir.resolve("between"));
         Path layout = Files.createDirectory(dir.resolve("layout"));
         TestOci.layoutWith(layout, JSON.readTree("{\"config\":" + WHOLE + "}"), layer);
-        assertEquals(Optional.of(READ), ArchiveImage.make(layout, Files.createFile(dir.resolve("one")), between));
+        Optional<ContainerConfig> expected = Optional.of(READ.describedBy(
+                JSON.readTree("{\"config\": {\"StopSignal\": \"SIGQUIT\", \"ExposedPorts\": {\"80/tcp\": {}}}}")));
+        assertEquals(expected, ArchiveImage.make(layout, Files.createFile(dir.resolve("one")), between));
         Path docker = Files.write(dir.resolve("docker.tar"), TestOci.dockerArchiveWith(JSON.readTree(WHOLE), layer));
-        assertEquals(Optional.of(READ), ArchiveImage.make(docker, Files.createFile(dir.resolve("two")), between));
+        assertEquals(expected, ArchiveImage.make(docker, Files.createFile(dir.resolve("two")), between));
         Path tar = Files.write(dir.resolve("tree.tar"), layer);
         assertEquals(Optional.empty(), ArchiveImage.make(tar, Files.createFile(dir.resolve("three")), between));
     }

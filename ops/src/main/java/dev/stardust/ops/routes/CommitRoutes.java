@@ -1,14 +1,17 @@
 package dev.stardust.ops.routes;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.format.BadArchiveException;
 import dev.stardust.chunk.format.BuildStep;
+import dev.stardust.chunk.format.ImageMetadata;
 import dev.stardust.chunk.format.LayerCommit;
 import dev.stardust.chunk.format.LayeredDisk;
 import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.AsyncPermits;
+import dev.stardust.chunk.store.ChunkLocation;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -32,10 +35,13 @@ import java.io.IOException;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
@@ -107,7 +113,7 @@ final class CommitRoutes {
         String origin = vm.disks().get(0).origin();
         Optional<ImageEntry> parent = picture.all(Kind.IMAGES).values().stream()
                 .filter(image -> image.manifests().contains(origin))
-                .findFirst();
+                .max(Comparator.comparing(image -> sharedSettings(vm.workload(), image)));
         ChunkTier chunks = node.get().chunks().tier();
         try (TempDirectory work = TempDirectory.create(settings)) {
             Manifest disk = ManifestStore.read(ChunkId.ofHex(saved.manifest()), chunks);
@@ -140,12 +146,55 @@ final class CommitRoutes {
                             parent.map(ImageEntry::boot)
                                     .map(ImageBoot::workload)
                                     .orElse(Workload.OF_IMAGE)));
+            ObjectNode metadata = ImageMetadata.of(parent.map(ImageEntry::origin)
+                            .map(ImageOrigin::metadata)
+                            .orElse(null))
+                    .put("created", now);
             return new ImageRoutes.Stored(
-                    result, boot, List.of(), new ImageOrigin("VM " + vm.name(), now, steps, null));
+                    measured(result, image),
+                    boot,
+                    List.of(),
+                    new ImageOrigin("VM " + vm.name(), now, steps, null, null, metadata));
         } catch (BadArchiveException e) {
             throw new ClusterException(
                     ErrorCode.REFUSED, "cannot commit VM " + vm.name() + ": " + Names.printable(e.getMessage()), e);
         }
+    }
+
+    /** Images with the same files can differ in their configuration, and a VM does not record its image's name. */
+    private static long sharedSettings(Workload vm, ImageEntry image) {
+        Workload own = image.boot() == null ? null : image.boot().workload();
+        return own == null
+                ? 0
+                : own.variables().entrySet().stream()
+                                .filter(vm.variables().entrySet()::contains)
+                                .count()
+                        + (own.command().equals(vm.command()) ? 1 : 0);
+    }
+
+    /**
+     * Counts the chunks that the new image adds to its parent, which may be null. The store's growth would omit most of
+     * them, because the disk's snapshot and deduplication have stored the files before.
+     */
+    private ImportResult measured(ImportResult image, Manifest parent) throws IOException {
+        Set<ChunkId> seen = new HashSet<>();
+        for (int i = 0; parent != null && i < parent.count(); i++) {
+            seen.add(parent.id(i));
+        }
+        Manifest disk = image.manifest();
+        long chunks = 0;
+        long bytes = 0;
+        for (int i = 0; i < disk.count(); i++) {
+            if (seen.add(disk.id(i))) {
+                chunks++;
+                bytes += node.get()
+                        .store()
+                        .locate(disk.id(i))
+                        .map(ChunkLocation::storedLength)
+                        .orElse(disk.length(i));
+            }
+        }
+        return new ImportResult(image.root(), disk, image.sizeBytes(), image.sha256(), image.chunks(), chunks, bytes);
     }
 
     /** Returns the name of the VM's kernel, or null for the default. {@code ofImage} applies if that kernel is gone. */

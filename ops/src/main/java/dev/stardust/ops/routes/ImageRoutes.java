@@ -1,7 +1,7 @@
 package dev.stardust.ops.routes;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.chunk.format.BuildStep;
+import dev.stardust.chunk.format.ContainerConfig;
 import dev.stardust.chunk.format.DiskFile;
 import dev.stardust.chunk.format.LayerTable;
 import dev.stardust.chunk.format.LayeredImport;
@@ -163,9 +163,18 @@ final class ImageRoutes {
 
     /** An imported image whose chunks are stored, but which has no name yet. */
     record Stored(ImportResult disk, ImageBoot boot, List<String> notes, ImageOrigin origin) {
+        Stored {
+            notes = new ArrayList<>(notes);
+            origin = OciConfig.fitting(origin, boot, notes);
+        }
+
         /** Returns this image with a registry reference as its origin. */
         Stored of(String reference, String digest) {
-            return new Stored(disk, boot, notes, new ImageOrigin(reference, origin.made(), origin.steps(), digest));
+            return new Stored(
+                    disk,
+                    boot,
+                    notes,
+                    new ImageOrigin(reference, origin.made(), origin.steps(), digest, null, origin.metadata()));
         }
     }
 
@@ -236,16 +245,18 @@ final class ImageRoutes {
         if (image.reusedLayers() > 0) {
             notes.add("layers already stored: " + image.reusedLayers() + " of " + image.layers());
         }
-        return new Stored(
-                image.disk(), plan.boot(), notes, origin(file, image.config().steps()));
+        return new Stored(image.disk(), plan.boot(), notes, origin(file, image.config()));
     }
 
-    private static ImageOrigin origin(Path file, List<BuildStep> steps) {
+    /** {@code container} is null for a disk file. */
+    private static ImageOrigin origin(Path file, ContainerConfig container) {
         return new ImageOrigin(
                 Names.printable(file.getFileName().toString()),
                 Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(),
-                steps,
-                null);
+                container == null ? List.of() : container.steps(),
+                null,
+                null,
+                container == null ? null : container.metadata());
     }
 
     private Stored storeFlat(Path file, String known, BootRequest boot, String whyFlat, Picture picture, Job job)
@@ -267,7 +278,7 @@ final class ImageRoutes {
             if (whyFlat != null) {
                 notes.add("the layers were merged into a flat image, because " + whyFlat);
             }
-            return new Stored(disk, starts, notes, origin(file, data.steps()));
+            return new Stored(disk, starts, notes, origin(file, data.container().orElse(null)));
         }
     }
 

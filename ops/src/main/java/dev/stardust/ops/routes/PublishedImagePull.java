@@ -81,8 +81,9 @@ final class PublishedImagePull {
         }
         Optional<ImageEntry> same = picture.find(Kind.IMAGES, name)
                 .filter(there -> there.manifest().equals(image.disk()) && Objects.equals(there.boot(), image.boot()))
-                .filter(there ->
-                        there.origin() != null && Objects.equals(there.origin().signer(), signer));
+                .filter(there -> there.origin() != null
+                        && Objects.equals(there.origin().signer(), signer)
+                        && Objects.equals(there.origin().metadata(), image.metadata()));
         // Parsed again, because the loader must be able to read the longer address.
         String pinned =
                 ImageAddress.parse(address.pinnedTo(file.manifest()).toString()).toString();
@@ -102,7 +103,12 @@ final class PublishedImagePull {
                 : chunks.metadata().size() + chunks.bootFiles().size();
         ClusterDownload.load(download, member.chunks(), all.subList(0, needed), progress);
         ImageOrigin origin = new ImageOrigin(
-                source, Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(), image.steps(), null, signer);
+                source,
+                Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(),
+                image.steps(),
+                null,
+                signer,
+                image.metadata());
         ImageEntry entry = new ImageEntry(image.disk(), chunks.sizeBytes(), image.sha256(), image.boot(), origin);
         String rootDisk = image.bootSet() == null ? image.disk() : entry.defaultRootDisk(new LargerDisks(() -> member));
         if (!register(name, image, entry, rootDisk, load)) {

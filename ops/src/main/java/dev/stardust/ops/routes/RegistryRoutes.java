@@ -1,6 +1,5 @@
 package dev.stardust.ops.routes;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.format.LayeredDisk;
@@ -20,7 +19,6 @@ import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
-import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Images.Archive;
 import dev.stardust.ops.resource.Images.Imported;
@@ -35,7 +33,6 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.image.BootRequest;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.EditDistance;
-import dev.stardust.vm.spec.Workload;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -224,7 +221,7 @@ final class RegistryRoutes {
         requireContainerImage(name, image);
         Source home = settings.registries().home(target, request.plainHttp());
         try (TempDirectory work = TempDirectory.create(settings)) {
-            ObjectNode run = ociConfig(image.boot());
+            ObjectNode run = OciConfig.of(image);
             ImagePush packed = image.layered()
                     ? new ImagePush(layeredDisk(member, image), run, work.path())
                     : new ImagePush(rawCopy(member, image, work), run, work.path());
@@ -273,7 +270,7 @@ final class RegistryRoutes {
                     new Uploads.File(name + ".tar", null, UUID.randomUUID().toString(), null, 0));
             Path target = Path.of(file.path());
             try {
-                ObjectNode run = ociConfig(image.boot());
+                ObjectNode run = OciConfig.of(image);
                 if (image.layered()) {
                     ImageArchive.write(layeredDisk(member, image), run, savedName(name, image), work.path(), target);
                 } else {
@@ -309,36 +306,6 @@ final class RegistryRoutes {
         return Failures.diskFull(e)
                 ? new UncheckedIOException(text, e)
                 : new ClusterException(ErrorCode.REFUSED, text, e);
-    }
-
-    /** Builds the {@code config} section of an OCI image configuration. */
-    private static ObjectNode ociConfig(ImageBoot boot) {
-        ObjectNode run = Api.JSON.createObjectNode();
-        Workload workload = boot.workload() == null ? Workload.OF_IMAGE : boot.workload();
-        List<String> command = workload.command();
-        int entrypoint = workload.entrypoint() == null ? 0 : Math.min(workload.entrypoint(), command.size());
-        put(run, "Entrypoint", command.subList(0, entrypoint));
-        put(run, "Cmd", command.subList(entrypoint, command.size()));
-        if (!workload.variables().isEmpty()) {
-            ArrayNode variables = run.putArray("Env");
-            workload.variables().forEach((key, value) -> variables.add(key + "=" + value));
-        }
-        if (workload.folder() != null) {
-            run.put("WorkingDir", workload.folder());
-        }
-        if (workload.user() != null) {
-            run.put("User", workload.user());
-        }
-        if (workload.guest().stopSignal() != null) {
-            run.put("StopSignal", workload.guest().stopSignal().toString());
-        }
-        return run;
-    }
-
-    private static void put(ObjectNode run, String field, List<String> words) {
-        if (!words.isEmpty()) {
-            words.forEach(run.putArray(field)::add);
-        }
     }
 
     private LayerCache layers() {

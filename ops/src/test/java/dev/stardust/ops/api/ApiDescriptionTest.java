@@ -61,7 +61,7 @@ class ApiDescriptionTest {
     }
 
     @Test
-    void onlyABundlesConfigurationIsAnObjectWithoutFields() {
+    void onlyABundlesConfigurationAndOciMetadataAreObjectsWithoutFields() {
         List<String> opaque = new ArrayList<>();
         describeAll()
                 .at("/components/schemas")
@@ -69,7 +69,7 @@ class ApiDescriptionTest {
                 .forEach(schema -> schema.getValue().path("properties").properties().stream()
                         .filter(field -> field.getValue().equals(JsonSchemas.type("object")))
                         .forEach(field -> opaque.add(schema.getKey() + "." + field.getKey())));
-        assertEquals(List.of("BundlesContents.vm"), opaque);
+        assertEquals(List.of("BundlesContents.vm", "PublishedImage.metadata"), opaque);
     }
 
     @Test

@@ -35,9 +35,16 @@ import java.util.stream.Stream;
  * @param boot null for a data disk
  * @param kernel the kernel that the publisher's cluster boots the image with; null if there is none or the image has its own
  * @param bootSet the id of the disk's prefetch list, or null
+ * @param metadata see {@link dev.stardust.vm.catalog.ImageOrigin#metadata}
  */
 public record PublishedImage(
-        String disk, String sha256, ImageBoot boot, KernelEntry kernel, String bootSet, List<BuildStep> steps) {
+        String disk,
+        String sha256,
+        ImageBoot boot,
+        KernelEntry kernel,
+        String bootSet,
+        List<BuildStep> steps,
+        JsonNode metadata) {
     private static final int MAX_JSON_CHARS = 64 << 10;
     private static final int MAX_SIGNAL = 64;
     private static final String ID = "[0-9a-f]{64}";
@@ -63,7 +70,8 @@ public record PublishedImage(
                 picture.find(Kind.FIRST_READS, image.defaultRootDisk(sizes))
                         .or(() -> picture.find(Kind.FIRST_READS, image.manifest()))
                         .orElse(null),
-                image.origin() == null ? List.of() : image.origin().steps());
+                image.origin() == null ? List.of() : image.origin().steps(),
+                image.origin() == null ? null : image.origin().metadata());
     }
 
     /** Parses and validates untrusted settings. */
@@ -85,6 +93,7 @@ public record PublishedImage(
     private void validate() {
         require(is(disk, ID) && is(sha256, DIGEST) && (bootSet == null || is(bootSet, ID)));
         require(steps != null && steps.stream().allMatch(Objects::nonNull));
+        require(metadata == null || metadata.isObject());
         require(kernel == null
                 || (boot != null && boot.own() == null && kernel.image() != null && is(kernel.version(), LINE)));
         require(files().allMatch(
@@ -168,7 +177,7 @@ public record PublishedImage(
     private PublishedImage withKernel(String name, KernelEntry missing) {
         ImageBoot chosen =
                 new ImageBoot(name, null, boot.root(), boot.rootType(), boot.init(), boot.args(), boot.workload());
-        return new PublishedImage(disk, sha256, chosen, missing, bootSet, steps);
+        return new PublishedImage(disk, sha256, chosen, missing, bootSet, steps, metadata);
     }
 
     public ChunkId diskId() {
