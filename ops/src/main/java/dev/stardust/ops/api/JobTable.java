@@ -6,6 +6,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.resource.Api;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletionStage;
@@ -33,16 +34,27 @@ final class JobTable {
         return job;
     }
 
+    /** Finds a job by its id, or by a prefix that only its id has. */
     Job get(String id) {
         synchronized (jobs) {
-            Job job = jobs.get(id);
-            if (job == null) {
+            if (jobs.containsKey(id)) {
+                return jobs.get(id);
+            }
+            List<String> matches =
+                    jobs.keySet().stream().filter(full -> full.startsWith(id)).toList();
+            if (matches.isEmpty()) {
                 throw new ClusterException(
                         ErrorCode.NOT_FOUND,
                         "job " + id
-                                + " does not exist on this node: use a full id from 'stardust job ls'. A restart of the node clears its jobs");
+                                + " does not exist on this node: use an id from 'stardust job ls'. A restart of the node clears its jobs");
             }
-            return job;
+            if (matches.size() > 1) {
+                throw new ClusterException(
+                        ErrorCode.USAGE,
+                        "the ids of " + matches.size() + " jobs start with '" + id
+                                + "': give more of the id that 'stardust job ls' shows");
+            }
+            return jobs.get(matches.get(0));
         }
     }
 

@@ -3,11 +3,14 @@ package dev.stardust.ops.cli;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Upkeep.Event;
 import dev.stardust.ops.resource.Upkeep.Events;
+import java.io.PrintWriter;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -80,10 +83,37 @@ final class EventsCommand implements Callable<Integer> {
         print(all.subList(Math.max(0, all.size() - tail), all.size()));
         while (follow && !spec.commandLine().getOut().checkError()) {
             LockSupport.parkNanos(page.more() ? 0 : POLL_INTERVAL_NS);
-            page = ask(client, page.cursor());
+            page = askUntilAnswered(client, page.cursor());
             print(page.events());
         }
         return 0;
+    }
+
+    /** Outlasts a restart of the node, which rejects requests until it has rejoined its cluster. The cursor stays valid. */
+    private Events askUntilAnswered(ApiClient client, String cursor) {
+        PrintWriter err = spec.commandLine().getErr();
+        Set<String> reported = new HashSet<>();
+        while (true) {
+            try {
+                Events page = ask(client, cursor);
+                if (!reported.isEmpty()) {
+                    err.println("stardust: reconnected to the node at " + client.address());
+                    err.flush();
+                }
+                return page;
+            } catch (CliException e) {
+                if (e.exitCode() == CliException.USAGE) {
+                    throw e;
+                }
+                String problem =
+                        e.isConnectionFailure() ? "lost the connection to " + client.address() : e.getMessage();
+                if (reported.add(problem)) {
+                    err.println("stardust: waiting for the node (Ctrl-C cancels): " + Printable.of(problem));
+                    err.flush();
+                }
+                LockSupport.parkNanos(POLL_INTERVAL_NS);
+            }
+        }
     }
 
     private Events ask(ApiClient client, String after) {

@@ -61,7 +61,7 @@ final class ImagePull {
             throw new CliException(
                     CliException.NOT_FOUND,
                     "there is no image " + word + " in the cluster (see 'stardust image ls')"
-                            + (sought.hint().isEmpty() ? ". Pull" : sought.hint() + " Otherwise, pull")
+                            + advice(word, sought.hint())
                             + " it with 'stardust pull " + sought.reference() + "'");
         }
         CliContext.current().requirePlainJvm(); // A credential helper may use the terminal.
@@ -70,5 +70,13 @@ final class ImagePull {
         err.flush();
         byNode(client, sought, sought.name(), false, Map.of());
         return sought.name();
+    }
+
+    private static String advice(String image, String hint) {
+        return switch (image) {
+            case "busybox" -> ". Create it and a kernel with 'stardust up' or 'stardust image build busybox', or pull";
+            case "debian" -> ". Create it with 'stardust image build debian', or pull";
+            default -> hint.isEmpty() ? ". Pull" : hint + " Otherwise, pull";
+        };
     }
 }

@@ -86,7 +86,7 @@ final class JobCommand {
             description = "Print a job's state and result as JSON.",
             footer = "stardust job inspect 816ae8d6-e47a-49a5-a352-75d665b7fd90")
     static final class Inspect extends ResultCommand<Api.JobState> {
-        @Parameters(paramLabel = "ID", description = "Id of the job.")
+        @Parameters(paramLabel = "ID", description = "Id of the job, or a unique prefix of it.")
         private String id;
 
         @Override

@@ -381,8 +381,13 @@ final class RunCommand implements Callable<Integer> {
     }
 
     private void print(Plan result) {
-        output.print(spec.commandLine().getOut(), result, out -> PsCommand.table(result.vms())
-                .print(out));
+        output.print(spec.commandLine().getOut(), result, out -> {
+            if (ofImage.detached()) {
+                result.vms().forEach(vm -> out.println(vm.name()));
+            } else {
+                PsCommand.table(result.vms()).print(out);
+            }
+        });
     }
 
     private Plan start(ApiClient client, Map<String, Object> vm) {

@@ -132,9 +132,8 @@ final class FieldReader {
         if (node == null) {
             return otherwise;
         }
-        if (node instanceof Scalar s
-                && s.kind() == Kind.WHOLE_NUMBER
-                && s.text().matches("[0-9]{1,9}")) {
+        // Templates and generators often quote numbers.
+        if (node instanceof Scalar s && s.text().matches("[0-9]{1,9}")) {
             int value = Integer.parseInt(s.text());
             if (value >= least && value <= most) {
                 return value;

@@ -58,6 +58,19 @@ class DeploymentSpecTest {
             """;
 
     @Test
+    void acceptsQuotedNumbers() {
+        String plain = GOOD.replace("spread: true", "health: {port: 80, intervalS: 7, timeoutS: 2, retries: 4}");
+        String quoted = plain.replaceAll(": ([0-9]+)([,}\n])", ": \"$1\"$2");
+        assertTrue(quoted.contains("count: \"2\"") && quoted.contains("mtu: \"9000\""), quoted);
+        assertEquals(DeploymentSpec.parse("d.yaml", plain), DeploymentSpec.parse("d.yaml", quoted));
+        for (String wrong : List.of("", "two", "2.5", "-2", "0")) {
+            assertThrows(
+                    SpecException.class,
+                    () -> DeploymentSpec.parse("d.yaml", GOOD.replace("count: 2", "count: \"" + wrong + "\"")));
+        }
+    }
+
+    @Test
     void parsesReplicasAndDefaults() {
         DeploymentSpec spec = DeploymentSpec.parse("demo.yaml", GOOD);
         assertEquals("demo", spec.name());

@@ -1,0 +1,86 @@
+package dev.stardust.chaos;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chaos.fault.TestCluster;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.demo.LocalCluster.Member;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs the commands that watch a cluster while the cluster has faults. */
+@Tag("soak")
+@Timeout(600)
+class WatchingTest {
+    private static final int LIMIT_MS = 120_000;
+
+    @Test
+    void eventsOutlastARestartAndAFailingDrainReportsItsCause(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
+            throws Exception {
+        try (TestCluster cluster = TestCluster.start(folder, 2, 19)) {
+            LocalCluster nodes = cluster.nodes();
+            Member first = nodes.member("node-1");
+            Cli cli = Cli.of(nodes, first);
+            Path output = folder.resolve("events");
+            ProcessBuilder command = new ProcessBuilder(Cli.command(List.of(), "events", "-f", "-n", "1000"))
+                    .redirectOutput(output.toFile())
+                    .redirectError(folder.resolve("errors").toFile());
+            command.environment().putAll(cli.environment());
+            Process events = command.start();
+            try {
+                cli.run("volume", "create", "before").ok();
+                LocalCluster.await("the first event is printed", LIMIT_MS, () -> text(output)
+                        .contains(" before"));
+                LocalCluster.killNode(first);
+                nodes.start(first);
+                nodes.awaitState(first, "member", LIMIT_MS);
+                LocalCluster.await(
+                        "both hosts are alive",
+                        LIMIT_MS,
+                        () -> nodes.client(first).get("/cluster").path("alive").asInt() == 2);
+                cli.run("volume", "create", "after").ok();
+                LocalCluster.await("the last event is printed", LIMIT_MS, () -> text(output)
+                        .contains(" after"));
+            } finally {
+                events.destroyForcibly().waitFor();
+            }
+            assertEquals(requests(cli.run("events", "-n", "1000").ok().out()), requests(text(output)));
+
+            cluster.run("web", nodes.member("node-2"), 32, "");
+            Path vms = first.vmFolder("web").getParent();
+            LocalCluster.deleteTree(vms);
+            Files.createFile(vms);
+            Cli.Answer drain = cli.runLong("drain", "node-2", "--watch");
+            assertEquals(6, drain.code(), drain::toString);
+            assertTrue(
+                    drain.err()
+                            .lines()
+                            .anyMatch(line -> line.startsWith("web stuck: ") && line.contains(vms.toString())),
+                    drain::toString);
+        }
+    }
+
+    private static List<String> requests(String events) {
+        return events.lines()
+                .filter(line -> line.contains("  request "))
+                .sorted()
+                .toList();
+    }
+
+    private static String text(Path file) {
+        try {
+            return Files.readString(file);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+}
