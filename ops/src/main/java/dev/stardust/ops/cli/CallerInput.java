@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.vm.agent.GuestText;
+import dev.stardust.chunk.format.GuestText;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

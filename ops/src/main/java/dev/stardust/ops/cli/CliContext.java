@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli;
 
 import dev.stardust.chunk.file.ProcessContext;
-import dev.stardust.vm.agent.GuestText;
+import dev.stardust.chunk.format.GuestText;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.InputStream;

@@ -1,5 +1,6 @@
 package dev.stardust.vm.agent;
 
+import dev.stardust.chunk.format.GuestText;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;

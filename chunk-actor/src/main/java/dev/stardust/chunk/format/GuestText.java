@@ -1,4 +1,4 @@
-package dev.stardust.vm.agent;
+package dev.stardust.chunk.format;
 
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
@@ -8,8 +8,8 @@ import java.nio.charset.StandardCharsets;
 
 /**
  * Carries an argument or a variable, which may be any bytes, to a guest as a string. A byte that is not part of valid
- * UTF-8 becomes one of the private-use characters U+10FE80 to U+10FEFF. Unpaired surrogates cannot serve here, because
- * messages and the cluster state hold only valid Unicode.
+ * UTF-8 becomes one of the private-use characters U+10FE80 to U+10FEFF. The unpaired surrogates of {@link FileNames} cannot
+ * serve here, because messages and the cluster state hold only valid Unicode.
  *
  * <p>Internal: not part of the supported API.
  */

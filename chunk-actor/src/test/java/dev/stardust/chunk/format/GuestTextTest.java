@@ -1,4 +1,4 @@
-package dev.stardust.vm.agent;
+package dev.stardust.chunk.format;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
