@@ -7,6 +7,7 @@
 #include "cmdline.h"
 #include "console.h"
 #include "container.h"
+#include "disklinks.h"
 #include "gc/gc.h"
 #include "hold.h"
 #include "host.h"
@@ -103,6 +104,7 @@ static int serve_machine(void) {
     }
     hold_allow();
     hotplug_allow();
+    disk_links_begin();
     sharing_allow();
     network_begin();
     host_at_devices();

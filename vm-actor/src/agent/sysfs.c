@@ -3,10 +3,14 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/netlink.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
+
+enum { KERNEL_UEVENTS = 1 };
 
 static int open_formatted(int flags, const char *format, va_list arguments) {
     char path[PATH_MAX];
@@ -39,4 +43,14 @@ bool sysfs_write(const char *value, const char *format, ...) {
         close(fd);
     }
     return written;
+}
+
+int sysfs_subscribe(void) {
+    struct sockaddr_nl address = {.nl_family = AF_NETLINK, .nl_groups = KERNEL_UEVENTS};
+    int fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_KOBJECT_UEVENT);
+    if (fd >= 0 && bind(fd, (struct sockaddr *)&address, sizeof address) < 0) {
+        close(fd);
+        return -1;
+    }
+    return fd;
 }

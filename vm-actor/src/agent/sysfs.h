@@ -8,5 +8,7 @@
 const char *sysfs_read(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* Returns false and sets errno on failure. */
 bool sysfs_write(const char *value, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Returns a socket that receives the kernel's device events, or -1. */
+int sysfs_subscribe(void);
 
 #endif

@@ -3,6 +3,7 @@
 #include "hotplug.h"
 
 #include "../blocks.h"
+#include "../disklinks.h"
 #include "../grow.h"
 #include "../layers.h"
 #include "../sysfs.h"
@@ -31,6 +32,7 @@ void disk_await(const struct frame *frame) {
         }
     }
     close(fd);
+    disk_link(basename(disk)); /* The host reports the disk as attached before the event loop may have seen it. */
 }
 
 static void grow_mount(const struct mount *target) {

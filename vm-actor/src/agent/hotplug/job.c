@@ -3,9 +3,9 @@
 
 #include "../modules.h"
 #include "../poll.h"
+#include "../sysfs.h"
 
 #include <errno.h>
-#include <linux/netlink.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -14,7 +14,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { MAX_JOBS = 32, TEXT_BYTES = 480, POLL_MS = 5, UEVENT_POLL_MS = 100, MAX_TIMEOUT_MS = 86400000, KERNEL_UEVENTS = 1 };
+enum { MAX_JOBS = 32, TEXT_BYTES = 480, POLL_MS = 5, UEVENT_POLL_MS = 100, MAX_TIMEOUT_MS = 86400000 };
 
 /* The child's socket to the agent. */
 enum { AGENT_FD = 0 };
@@ -54,19 +54,9 @@ bool job_is_over(void) {
     return now_ms() >= deadline_ms || poll(&(struct pollfd){.fd = AGENT_FD, .events = POLLIN}, 1, 0) > 0;
 }
 
-static int subscribe(void) {
-    struct sockaddr_nl address = {.nl_family = AF_NETLINK, .nl_groups = KERNEL_UEVENTS};
-    int fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_KOBJECT_UEVENT);
-    if (fd >= 0 && bind(fd, (struct sockaddr *)&address, sizeof address) < 0) {
-        close(fd);
-        return -1;
-    }
-    return fd;
-}
-
 bool job_wait(const char *part) {
     static int uevents = -1;
-    if (part != NULL && uevents < 0 && (uevents = subscribe()) >= 0) {
+    if (part != NULL && uevents < 0 && (uevents = sysfs_subscribe()) >= 0) {
         return true; /* The event may have come before the subscription. */
     }
     struct pollfd source = {.fd = part == NULL ? -1 : uevents, .events = POLLIN};

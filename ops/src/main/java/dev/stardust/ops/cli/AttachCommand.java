@@ -47,10 +47,11 @@ final class AttachCommand implements Callable<Integer> {
             }
             try (SignalTrap signals = new SignalTrap()) {
                 signals.to(session::signal);
-                return GuestSessions.code(
-                        GuestSessions.runSession(
-                                session, Map.of("stdin", input), terminal, input, true, session::begin, () -> {}),
-                        err);
+                SessionClient.End end = GuestSessions.runSession(session, Map.of("stdin", input), terminal, input, true, session::begin, () -> {});
+                if (end.error().isEmpty() && !session.detached()) {
+                    VmExit.await(client, vm);
+                }
+                return GuestSessions.code(end, err);
             }
         });
     }

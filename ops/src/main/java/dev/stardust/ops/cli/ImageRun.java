@@ -61,7 +61,12 @@ final class ImageRun {
                         true,
                         order -> begin(order, signals),
                         this::requireJob);
-                return code(end);
+                int code = code(end);
+                // After a broken session, the command may still be running.
+if (!remove && !session.detached() && (end.error().isEmpty() || code != GuestSessions.OWN_FAILURE)) {
+                    VmExit.await(client, name);
+                }
+                return code;
             } catch (StoppedException e) {
                 return stopped;
             } catch (CliException e) {

@@ -81,17 +81,13 @@ final class LifecycleCommands {
                 // The cluster removes the VM too, but its name would stay taken for a few seconds.
                 client.tree(Vms.REMOVE, null, "", vm);
             } catch (CliException e) {
-                if (e.exitCode() != CliException.NOT_FOUND && exists(client, vm)) {
+                if (e.exitCode() != CliException.NOT_FOUND && VmExit.exists(client, vm)) {
                     throw e;
                 }
             }
         }
 
-        /** An attached {@code run --rm} also removes the VM, and may do so first. */
-        private static boolean exists(ApiClient client, String vm) {
-            return Stream.of(client.ask(Vms.LIST, null))
-                    .anyMatch(one -> one.name().equals(vm));
-        }
+        
 
         final void stop(ApiClient client, String vm, JsonNode there) {
             // The host resumes a paused or sleeping guest in order to shut it down.
@@ -205,6 +201,9 @@ final class LifecycleCommands {
                 client.ask(Vms.STOP, null, vm);
             } else {
                 client.ask(Guests.SIGNAL, new Guests.Signal(signal), vm);
+            }
+            if (signal.matches(AT_ONCE)) {
+                VmExit.await(client, vm);
             }
         }
     }

@@ -44,6 +44,11 @@ final class SessionClient {
      */
     record End(int code, String error) {}
 
+    /** Returns whether the client has detached from the command. */
+    boolean detached() {
+        return left >= 0;
+    }
+
     /** A check that runs repeatedly until the command starts. It may throw a {@link CliException}. */
     interface Watch {
         void check();

@@ -57,7 +57,8 @@ final class WaitCommand implements Callable<Integer> {
                 throw e;
             }
         }
-        boolean failed = there.path("state").asText().equals("failed");
+        VmExit.removeIfAutomatic(client, vm, there);
+boolean failed = there.path("state").asText().equals("failed");
         return there.path("exitCode").asInt(seen != UNKNOWN ? seen : failed ? GuestSessions.OWN_FAILURE : 0);
     }
 

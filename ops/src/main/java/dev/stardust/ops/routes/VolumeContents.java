@@ -172,7 +172,7 @@ final class VolumeContents {
                 .change("creating volume " + name, now -> {
                     VolumeRoutes.requireNew(now, name);
                     VolumeRoutes.requireTakesVolumes(now, volume.host());
-                    return put(now, name, volume.filled(false));
+                    return put(now, name, volume.filled(false).withNewId());
                 })
                 .thenCompose(made -> send(picture, Verb.MAKE, name, volume, volume.origin())
                         .thenCompose(done -> recordSize(name, done, volume.sizeMib()))

@@ -81,7 +81,7 @@ final class VolumeRoutes {
                 picture.requireLevel(
                         HostEntry.VM_TRACKING_LEVEL); // An older node drops the field when it rewrites the entry.
             }
-            VolumeEntry volume = new VolumeEntry(host, sizeMib, null, null, replicated ? true : null, true);
+            VolumeEntry volume = new VolumeEntry(host, sizeMib, null, null, replicated ? true : null, true).withNewId();
             return new Change<>(
                     List.of(picture.unchanged(Kind.VOLUMES, name)),
                     List.of(Kind.VOLUMES.put(name, volume)),

@@ -1,5 +1,9 @@
 package dev.stardust.scheduler.host;
 
+import dev.stardust.vm.catalog.VolumeEntry;
+
+import java.util.Map;
+
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -57,6 +61,11 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
     }
 
     @Override
+    public Optional<Map<String, VolumeEntry>> volumes() {
+        return catalog.confirmed().toCompletableFuture().join().map(Picture::volumes);
+    }
+
+    @Override
     public boolean allowsHotplug() {
         return catalog.now().allHaveLevel(HostEntry.HOTPLUG_LEVEL);
     }
@@ -65,7 +74,9 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
     public Optional<String> keepsAwake(VmRecord vm) {
         Picture now = catalog.now();
         return now.allHaveLevel(HostEntry.DENSITY_LEVEL)
-                ? now.goingTo(vm.name()).map(target -> "it is migrating. Try again when the migration has finished")
+                ? now.goingTo(vm.name())
+// The local view may not yet show that a migration to this host has finished.
+.filter(target -> !target.equals(host)).map(target -> "it is migrating. Try again when the migration has finished")
                 : Optional.of("a host runs an older Stardust version. Upgrade it first");
     }
 

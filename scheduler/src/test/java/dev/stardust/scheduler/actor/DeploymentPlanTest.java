@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.actor;
 
+import static org.junit.jupiter.api.Assertions.assertNotNull;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -226,7 +228,9 @@ final class DeploymentPlanTest {
         RegistryState state =
                 RegistryState.EMPTY.apply(TERM, 1, txn("r1", plan)).state();
         Picture after = picture(state, "a", "b");
-        assertEquals(Map.of("data", new VolumeEntry(plan.changes().get(0).host(), 64)), after.volumes());
+        String id = after.volumes().get("data").id();
+        assertNotNull(id);
+        assertEquals(Map.of("data", new VolumeEntry(plan.changes().get(0).host(), 64).withId(id)), after.volumes());
         assertEquals(List.of("x", "y"), after.usersOf("data"));
         VmEntry there = withVolume("w", "data", 0);
         String other = plan.changes().get(0).host().equals("a") ? "b" : "a";

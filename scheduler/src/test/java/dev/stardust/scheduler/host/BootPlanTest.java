@@ -1,5 +1,7 @@
 package dev.stardust.scheduler.host;
 
+import dev.stardust.vm.catalog.RolloutEntry;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
@@ -76,6 +78,34 @@ final class BootPlanTest {
         VmEntry grown = boots(tooSmall, restored.spec().booting()).orElseThrow();
         assertEquals(larger, grown.spec().disks());
         assertEquals(List.of(), grown.outdated());
+    }
+
+    private static int reservedMib(VmEntry vm, Op... others) {
+        Picture picture = Picture.of(RegistryState.EMPTY.apply(1, 1, new Txn("r", List.of(), List.of(others))).state());
+        return picture.reservedMib(vm, "a");
+    }
+
+    @Test
+    void aRestoredMemberKeepsTheReservationOfItsNextBoot() {
+        VmEntry large = member(spec(640, "image"));
+        VmEntry restored = large.restoredAs(spec(128, "image"));
+        assertEquals(640, restored.updated().spec().memoryMib());
+        assertEquals(reservedMib(large), reservedMib(restored));
+
+        VmEntry standalone = new VmEntry(large.spec(), "", "", null, null).restoredAs(spec(128, "image"));
+        assertEquals(reservedMib(member(spec(128, "image"))), reservedMib(standalone));
+    }
+
+    @Test
+    void aRollingUpdateReservesTheSizeThatItHasYetToApplyOrMayRollBackTo() {
+        VmEntry small = member(spec(128, "image"));
+        VmEntry large = member(spec(640, "image"));
+        Op rollout = Kind.ROLLOUTS.put("d", new RolloutEntry("id", RolloutEntry.State.UPDATING, null, null, 1, 2, null, "", null));
+        for (RolloutEntry.Stage stage : List.of(RolloutEntry.Stage.WAITING, RolloutEntry.Stage.HEALTHY)) {
+            Op step = Kind.ROLLOUT_STEPS.put("d/v", new RolloutEntry.Step(stage, large));
+            assertEquals(reservedMib(large), reservedMib(small, rollout, step));
+            assertEquals(reservedMib(small), reservedMib(small, step));
+        }
     }
 
     @Test

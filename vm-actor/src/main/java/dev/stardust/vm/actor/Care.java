@@ -2,8 +2,10 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.vm.catalog.GcStats;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.worker.Workers;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -50,6 +52,11 @@ public interface Care {
      */
     default Supplier<CompletionStage<?>> permit(VmRecord vm) {
         return null;
+    }
+
+    /** Returns the cluster's volumes as the leader confirms them, or empty without a leader. Blocks. */
+    default Optional<Map<String, VolumeEntry>> volumes() {
+        return Optional.empty();
     }
 
     /** Returns whether all hosts can run VMs that have headroom for hotplug. */

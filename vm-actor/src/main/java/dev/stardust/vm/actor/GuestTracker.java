@@ -138,6 +138,10 @@ final class GuestTracker {
         }
     }
 
+    boolean hasCommandExited(String vm) {
+        return commandEnds.containsKey(vm);
+    }
+
     void forget(String vm) {
         views.remove(vm);
         commandEnds.remove(vm);

@@ -193,6 +193,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     private final MemoryRequestHandler memoryRequests;
     private final ReconfigureHandler changes;
     private final SleepHandler sleep;
+    private final TransitionGate gate;
     private boolean ready;
 
     private HostActor(
@@ -221,6 +222,11 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         sleep = host instanceof LocalVmHost local
                 ? new SleepHandler(context, local, guests, bases, changes, vms, guestTracker)
                 : null;
+        gate = new TransitionGate(vms, guestTracker::hasCommandExited, this::deliverLater, System::nanoTime);
+    }
+
+    private void deliverLater(Command request) {
+        getContext().scheduleOnce(TransitionGate.RECHECK, getContext().getSelf(), request);
     }
 
     /**
@@ -243,6 +249,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     @Override
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
+                .onMessage(Command.class, gate::intercepts, m -> this)
                 .onMessage(Command.class, m -> sleep != null && sleep.intercepts(m), m -> this)
                 .onMessage(Command.class, changes::intercepts, m -> this)
                 .onMessage(Reconfigure.class, m -> handled(() -> changes.handle(m, vms.get(m.vm()))))
@@ -434,13 +441,8 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     }
 
     private Behavior<Command> onDeviceFaulted(DeviceFaulted m) {
-        getContext()
-                .getLog()
-                .warn(
-                        "VM {}: {}: {}",
-                        m.fault().vm(),
-                        m.fault().device(),
-                        m.fault().message());
+        DeviceFault fault = m.fault();
+        getContext().getLog().warn("VM {}: {}: {}", fault.vm(), fault.device(), fault.message());
         return this;
     }
 
@@ -575,24 +577,6 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     private void spawn(VmRecord record, Behavior<VmCommand> behavior) {
         ActorRef<VmCommand> actor = getContext().spawn(behavior, "vm-" + record.name() + "-" + record.epoch());
         getContext().watchWith(actor, new VmEnded(record.name()));
-        vms.put(
-                record.name(),
-                new HostedVm(
-                        actor,
-                        new VmView(
-                                record.name(),
-                                record.state().label(),
-                                record.reason(),
-                                record.epoch(),
-                                0,
-                                "",
-                                0,
-                                "",
-                                GuestView.NONE,
-                                record.exitCode(),
-                                record.stoppedIn() == null,
-                                record.restarts(),
-                                record.spec().id()),
-                        record));
+        vms.put(record.name(), new HostedVm(actor, VmView.of(record), record));
     }
 }

@@ -63,6 +63,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LocalVmHost.class);
 
     private final VmDirectories directories;
+    private final List<Path> perVmRoots;
     private final VmRecords records;
     private final ChangeJournal journal;
     private final SavedMemories memories;
@@ -135,6 +136,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
             SavedBoots boots,
             Executor blocking) {
         this.directories = new VmDirectories(DataLayout.vms(data));
+        this.perVmRoots = List.of(DataLayout.vms(data), DataLayout.records(data), DataLayout.memories(data));
         this.records = new VmRecords(DataLayout.records(data));
         this.journal = new ChangeJournal(DataLayout.records(data));
         this.memories = new SavedMemories(DataLayout.bases(data), chunks, lazy);
@@ -176,6 +178,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     /** Sets the VM policy and enables volume replication. */
     public void lookedAfterBy(Care rules, Replicas copies) {
         care = rules;
+        disks.volumes().identifyBy(rules::volumes);
         requests.mergePagesIf(rules::mergesPages);
         replicas = Optional.of(copies.replicator());
     }
@@ -410,12 +413,24 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
 
     @Override
     public CompletionStage<Void> delete(String vm) {
+        return blocking.run(() -> deleteNow(vm));
+    }
+
+    @Override
+    public CompletionStage<Void> clearNamesake(String vm) {
         return blocking.run(() -> {
-            disks.holding(vm, List.of(), () -> forget(vm));
-            networks.detach(vm);
-            disks.release(vm, folder(vm));
-            starter.vmRemoved(vm);
+            if (workers.machine(vm).isEmpty() && perVmRoots.stream().anyMatch(root -> Files.exists(root.resolve(vm)))) {
+                LOG.info("removing leftover files of an earlier VM named {}", vm);
+                deleteNow(vm);
+            }
         });
+    }
+
+    private void deleteNow(String vm) throws IOException {
+        disks.holding(vm, List.of(), () -> forget(vm));
+        networks.detach(vm);
+        disks.release(vm, folder(vm));
+        starter.vmRemoved(vm);
     }
 
     private void forget(String vm) throws IOException {

@@ -110,6 +110,11 @@ public interface VmHost {
     /** Deletes a named volume and its data. Does nothing if it does not exist. No VM may be using it. */
     CompletionStage<Void> deleteVolume(String volume);
 
+    /** Deletes the files that an earlier VM of that name has left. Call it before a VM first comes to this host. */
+    default CompletionStage<Void> clearNamesake(String vm) {
+        return CompletableFuture.completedStage(null);
+    }
+
     /** Deletes the saved memory of a sleeping VM, so that it can only boot. */
     default CompletionStage<Void> discardSleep(String vm) {
         return CompletableFuture.completedStage(null);

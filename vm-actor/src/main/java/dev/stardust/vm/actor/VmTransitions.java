@@ -99,6 +99,8 @@ final class VmTransitions {
     void startNew(Consumer<VmReply> reply) {
         waiting = reply;
         publish();
+        String name = record.name();
+        machine.afterRelease(() -> host.clearNamesake(name));
         boot();
     }
 

@@ -81,6 +81,24 @@ public record VmView(
         this(name, state, reason, epoch, sinceMs, worker, workerPid, hypervisor, guest, exitCode, false, 0);
     }
 
+    /** Returns the view of a VM whose actor has not reported yet. */
+    static VmView of(VmRecord record) {
+        return new VmView(
+                record.name(),
+                record.state().label(),
+                record.reason(),
+                record.epoch(),
+                0,
+                "",
+                0,
+                "",
+                GuestView.NONE,
+                record.exitCode(),
+                record.stoppedIn() == null,
+                record.restarts(),
+                record.spec().id());
+    }
+
     /** Returns whether the VM is in one of these states. */
     public boolean in(VmState... states) {
         return Arrays.stream(states).anyMatch(one -> one.label().equals(state));

@@ -6,6 +6,7 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.registry.WatchEvent;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -16,6 +17,7 @@ import java.util.function.Supplier;
 /** Maintains a node's current view ({@link Picture}) of the cluster state by watching the Raft store for changes. */
 public final class Catalog {
     private static final long READ_TIMEOUT_MS = 1_000;
+    private static final long CONFIRM_TIMEOUT_MS = 3_000;
 
     private final Registry registry;
     private volatile Picture picture = Picture.EMPTY;
@@ -48,6 +50,18 @@ public final class Catalog {
      */
     public CompletionStage<Picture> current() {
         return registry.current().thenApply(state -> picture);
+    }
+
+    /** Like {@link #current}, but returns empty if no leader responds promptly. Internal: not part of the supported API. */
+    public CompletionStage<Optional<Picture>> confirmed() {
+        return registry.leader().isEmpty()
+                ? CompletableFuture.completedFuture(Optional.empty())
+                : current()
+                        .thenApply(Optional::of)
+                        .toCompletableFuture()
+                        .copy()
+                        .orTimeout(CONFIRM_TIMEOUT_MS, TimeUnit.MILLISECONDS)
+                        .exceptionally(failure -> Optional.empty());
     }
 
     /** Returns the freshest view available within a second, for display. Without a quorum it returns the local view. */

@@ -130,7 +130,9 @@ public final class ContainerRules {
 
     /** Returns the entry of a volume that is created for this mount. */
     public static VolumeEntry newVolume(String host, ResolvedSpec spec, VolumeMount mount) {
-        return new VolumeEntry(host, mount.sizeMib(), mount.content()).withMountable(isContainer(spec));
+        return new VolumeEntry(host, mount.sizeMib(), mount.content())
+                .withMountable(isContainer(spec))
+                .withNewId();
     }
 
     /** Returns the entry that a volume must have before that VM or container may use it. */

@@ -344,10 +344,11 @@ public final class Picture {
                 && find(Kind.VMS, vm).filter(VmEntry::failsOver).isPresent();
     }
 
-    /** Returns the memory that a VM needs on a host: guest RAM plus hypervisor overhead. */
+    /** Returns the memory that a VM needs on a host, now or after its next boot: guest RAM plus hypervisor overhead. */
     public int costMib(VmEntry vm, String host) {
         HostEntry on = hosts().get(host);
-        return vm.spec().costMib(on == null ? Hypervisor.AUTO : on.runs(vm.spec()));
+        Hypervisor hypervisor = on == null ? Hypervisor.AUTO : on.runs(vm.spec());
+        return vm.largestMib(spec -> spec.costMib(hypervisor));
     }
 
     /** Returns the specs whose resources a VM holds: its own, and that of a change in progress. */
@@ -359,12 +360,22 @@ public final class Picture {
                         .stream());
     }
 
-    /** Like {@link #costMib}, but for the larger size while the VM is being resized. */
+    /** Like {@link #costMib}, but for the larger size while the VM is being resized or a rolling update may change it. */
     public int reservedMib(VmEntry vm, String host) {
         ResizeEntry resize = all(Kind.RESIZES).get(vm.spec().name());
-        return Math.max(
-                costMib(vm, host) + vm.heldMib() - vm.spec().memoryMib(),
-                resize == null ? 0 : costMib(resize.wanted(), host));
+        int changingMib = Math.max(resize == null ? 0 : costMib(resize.wanted(), host), rolloutMib(vm, host));
+        return Math.max(costMib(vm, host) + vm.heldMib() - vm.spec().memoryMib(), changingMib);
+    }
+
+    /** Returns the cost of the entry that a rolling update has yet to write or may roll back to, or 0. */
+    private int rolloutMib(VmEntry vm, String host) {
+        return find(Kind.ROLLOUTS, vm.deployment())
+                .filter(RolloutEntry::active)
+                .flatMap(rollout -> find(
+                        Kind.ROLLOUT_STEPS, vm.deployment() + "/" + vm.spec().name()))
+                .map(RolloutEntry.Step::other)
+                .map(other -> costMib(other, host))
+                .orElse(0);
     }
 
     /** Returns why a host cannot run a VM; see {@link HostEntry#unfitFor}. */

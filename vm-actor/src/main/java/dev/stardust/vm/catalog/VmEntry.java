@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.ToIntFunction;
 
 /**
  * The desired state of a VM, under the cluster state key {@code vms/NAME}.
@@ -248,6 +249,12 @@ public record VmEntry(
     /** Returns the most memory that the guest may have now, which includes what a deploy is about to remove. */
     public int heldMib() {
         return Math.max(spec.memoryMib(), revision == null || revision.heldMib() == null ? 0 : revision.heldMib());
+    }
+
+    /** Returns the larger of the VM's sizes now and after its next boot, at which a restored VM gets its revision back. */
+    public int largestMib(ToIntFunction<ResolvedSpec> size) {
+        int nowMib = size.applyAsInt(spec);
+        return first == null || deployment.isEmpty() ? nowMib : Math.max(nowMib, size.applyAsInt(first));
     }
 
     /** Returns this entry after the VM's host has taken it. */

@@ -7,6 +7,7 @@ import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.stream.Stream;
 
 /**
@@ -20,9 +21,16 @@ import java.util.stream.Stream;
  * @param replicated true if it was created as replicated, which applies to every VM that writes to it; else null
  * @param mountable true if the cluster created its file system and no VM could write to it since, so that a host may
  *     mount it for a container; else null
+ * @param id distinguishes the volume from earlier volumes of its name; null if an older version wrote the entry
  */
 public record VolumeEntry(
-        String host, int sizeMib, String origin, Boolean unfilled, Boolean replicated, Boolean mountable) {
+        String host, int sizeMib, String origin, Boolean unfilled, Boolean replicated, Boolean mountable, String id) {
+    /** A volume without an id. */
+    public VolumeEntry(
+            String host, int sizeMib, String origin, Boolean unfilled, Boolean replicated, Boolean mountable) {
+        this(host, sizeMib, origin, unfilled, replicated, mountable, null);
+    }
+
     /** A volume that only VMs can use. */
     public VolumeEntry(String host, int sizeMib, String origin, Boolean unfilled, Boolean replicated) {
         this(host, sizeMib, origin, unfilled, replicated, null);
@@ -45,22 +53,32 @@ public record VolumeEntry(
 
     /** Returns a copy with another size. */
     public VolumeEntry sized(int mib) {
-        return new VolumeEntry(host, mib, origin, unfilled, replicated, mountable);
+        return new VolumeEntry(host, mib, origin, unfilled, replicated, mountable, id);
     }
 
     /** Returns a copy that records whether the host has the initial content. */
     public VolumeEntry filled(boolean filled) {
-        return new VolumeEntry(host, sizeMib, origin, filled ? null : true, replicated, mountable);
+        return new VolumeEntry(host, sizeMib, origin, filled ? null : true, replicated, mountable, id);
     }
 
     /** Returns a copy that containers can or cannot use. */
     public VolumeEntry withMountable(boolean may) {
-        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, may ? true : null);
+        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, may ? true : null, id);
     }
 
     /** Returns a copy on another host. */
     public VolumeEntry movedTo(String other) {
-        return new VolumeEntry(other, sizeMib, origin, null, replicated, mountable);
+        return new VolumeEntry(other, sizeMib, origin, null, replicated, mountable, id);
+    }
+
+    /** Returns the entry of a new volume, with an id of its own. */
+    public VolumeEntry withNewId() {
+        return withId(UUID.randomUUID().toString().replace("-", ""));
+    }
+
+    /** Returns a copy with another id, or without one if {@code other} is null. */
+    public VolumeEntry withId(String other) {
+        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, mountable, other);
     }
 
     /**

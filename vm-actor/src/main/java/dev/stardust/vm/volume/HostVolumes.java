@@ -17,6 +17,7 @@ import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.ManifestVolume;
 import dev.stardust.chunk.volume.OverlayFiles;
 import dev.stardust.chunk.volume.SharedMaps;
+import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.worker.DiskFiles;
@@ -28,9 +29,14 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Stores the named volumes of a host. The directory {@code volumes/NAME} holds an extent map of the volume's initial
@@ -40,6 +46,8 @@ import java.util.stream.Stream;
  * <p>Internal: not part of the supported API.
  */
 public final class HostVolumes {
+    private static final Logger LOG = LoggerFactory.getLogger(HostVolumes.class);
+
     private static final String EXTENTS = "extents";
 
     private static final String DELTA = "delta";
@@ -49,6 +57,9 @@ public final class HostVolumes {
 
     private static final String GONE = ".gone-";
     private static final String REPLACED = ".replaced-";
+
+    /** The prefix of the directories that earlier volumes have left. Only an operator deletes them. */
+    private static final String LEFTOVER = ".leftover-";
 
     private static final long BYTES_PER_MIB = 1 << 20;
 
@@ -65,6 +76,7 @@ public final class HostVolumes {
     private final ChunkTier chunks;
     private final DiskArrivals arrivals;
     private final DiskHolds holds = new DiskHolds();
+    private volatile VolumeIds ids = new VolumeIds(Optional::empty);
 
     /**
      * Opens the volumes in a directory.
@@ -77,6 +89,11 @@ public final class HostVolumes {
         this.store = store;
         this.chunks = chunks;
         this.arrivals = arrivals;
+    }
+
+    /** Sets the source of the cluster's volumes, with which a leftover directory is told from a new namesake. */
+    public void identifyBy(Supplier<Optional<Map<String, VolumeEntry>>> confirmed) {
+        ids = new VolumeIds(confirmed);
     }
 
     /**
@@ -134,7 +151,7 @@ public final class HostVolumes {
     }
 
     private DiskLayers free(VolumeMount volume) throws IOException {
-        awaitFree(volume, createIfMissing(volume).resolve(DELTA));
+        awaitFree(volume, createIfMissing(volume, ids.of(volume.name())).resolve(DELTA));
         return layers(volume.name());
     }
 
@@ -155,13 +172,15 @@ public final class HostVolumes {
                 ring.sync();
             }
         }
+        Optional<String> id = ids.of(volume.name());
         synchronized (this) {
             Path files = folder.resolve(volume.name());
+            setAsideLeftover(volume.name(), id);
             if (!replace && Files.exists(files)) {
                 throw new IOException(
                         "a VM has just created a volume named " + volume.name() + ". Choose another name");
             }
-            create(whole, files);
+            create(whole, files, id);
             resume(volume.name());
         }
     }
@@ -183,19 +202,46 @@ public final class HostVolumes {
         return DiskLayers.of(files.resolve(EXTENTS), files.resolve(DELTA));
     }
 
-    private synchronized Path createIfMissing(VolumeMount volume) throws IOException {
+    private synchronized Path createIfMissing(VolumeMount volume, Optional<String> id) throws IOException {
         Path files = folder.resolve(volume.name());
-        if (!Files.exists(files)) {
-            create(volume, files);
+        setAsideLeftover(volume.name(), id);
+        if (Files.exists(files)) {
+            VolumeIds.mark(files, id);
+        } else {
+            create(volume, files, id);
         }
         // Also for an existing volume, because a restarted node has forgotten which chunks it was fetching.
         resume(volume.name());
         return files;
     }
 
+    /** The directory is kept, because it may hold the only copy of the earlier volume's data. */
+    private void setAsideLeftover(String volume, Optional<String> id) throws IOException {
+        Path files = folder.resolve(volume);
+        if (!VolumeIds.belongsToAnother(files, id)) {
+            return;
+        }
+        Path aside = folder.resolve(LEFTOVER + volume + "-" + System.currentTimeMillis());
+        DiskHolds.Hold hold = hold(volume);
+        try (hold) {
+            release(files);
+            Files.move(files, aside, StandardCopyOption.ATOMIC_MOVE);
+            NativeFile.syncDirectory(folder);
+        }
+        LOG.warn(
+                "moved the files of an earlier volume named {} to {}. Delete that directory to free its space",
+                volume,
+                aside);
+    }
+
     /** Recreates a volume from a manifest, or as unformatted zeros if {@code root} is zero. */
-    public synchronized void recreate(String volume, ChunkId root, long sizeBytes) throws IOException {
-        Path made = fresh(volume);
+    public void recreate(String volume, ChunkId root, long sizeBytes) throws IOException {
+        recreate(volume, root, sizeBytes, ids.of(volume));
+    }
+
+    private synchronized void recreate(String volume, ChunkId root, long sizeBytes, Optional<String> id)
+            throws IOException {
+        Path made = fresh(volume, id);
         if (root.isZero()) {
             zeros(made, sizeBytes).close();
         } else {
@@ -205,8 +251,8 @@ public final class HostVolumes {
         resume(volume);
     }
 
-    private void create(VolumeMount volume, Path files) throws IOException {
-        Path made = fresh(volume.name());
+    private void create(VolumeMount volume, Path files, Optional<String> id) throws IOException {
+        Path made = fresh(volume.name(), id);
         if (volume.content() == null) {
             makeEmpty(volume, made);
         } else {
@@ -215,10 +261,11 @@ public final class HostVolumes {
         putInPlace(volume.name(), made, files);
     }
 
-    private Path fresh(String volume) throws IOException {
+    private Path fresh(String volume, Optional<String> id) throws IOException {
         Path made = DurableFolder.create(folder).resolve(NEW + volume);
         FileTree.delete(made);
-        return Files.createDirectory(made);
+        VolumeIds.mark(Files.createDirectory(made), id);
+        return made;
     }
 
     private void createFrom(Path made, ChunkId root) throws IOException {
@@ -400,5 +447,6 @@ public final class HostVolumes {
                 FileTree.delete(each);
             }
         }
+        ids.markUnlisted(folder, names());
     }
 }

@@ -1,5 +1,13 @@
 package dev.stardust.vm.volume;
 
+import dev.stardust.vm.catalog.VolumeEntry;
+
+import java.util.stream.Stream;
+
+import java.util.Optional;
+
+import java.util.Map;
+
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -54,6 +62,46 @@ class HostVolumesTest {
 
     private VolumeBlockBackend open(DiskFiles disk) throws IOException {
         return opener.open(Path.of(disk.extents()), Path.of(disk.delta()), disk.readOnly());
+    }
+
+    private void listAs(String id) {
+        volumes.identifyBy(() -> Optional.of(Map.of("data", new VolumeEntry("a", 16).withId(id))));
+    }
+
+    /** Uses the volume, and returns whether it still has the directory of the previous call. */
+    private boolean keepsItsDirectory() throws IOException {
+        volumes.disk(mount(false, 16));
+        Path sign = volumes.folder("data").resolve("sign");
+        boolean kept = Files.exists(sign);
+        Files.writeString(sign, "");
+        return kept;
+    }
+
+    @Test
+    void newVolumeSetsTheDirectoryOfANamesakeAside() throws IOException {
+        assertFalse(keepsItsDirectory());
+        listAs("a".repeat(32));
+        assertTrue(keepsItsDirectory(), "a directory without an id belongs to the listed volume");
+        listAs(null);
+        assertTrue(keepsItsDirectory(), "an older node has dropped the id");
+        volumes.identifyBy(Optional::empty);
+        assertTrue(keepsItsDirectory(), "the cluster has no leader");
+        listAs("b".repeat(32));
+        assertFalse(keepsItsDirectory());
+        assertTrue(keepsItsDirectory());
+        assertEquals(List.of("data"), volumes.names());
+        try (Stream<Path> all = Files.walk(DataLayout.volumes(data))) {
+            assertEquals(2, all.filter(file -> file.endsWith("sign")).count(), "the earlier data must not be deleted");
+        }
+    }
+
+    @Test
+    void unlistedDirectoryOfAnOlderVersionIsNotAdopted() throws IOException {
+        assertFalse(keepsItsDirectory());
+        volumes.identifyBy(() -> Optional.of(Map.of()));
+        volumes.removeLeftovers();
+        listAs("a".repeat(32));
+        assertFalse(keepsItsDirectory());
     }
 
     @Test

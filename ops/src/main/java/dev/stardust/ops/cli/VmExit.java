@@ -1,0 +1,62 @@
+package dev.stardust.ops.cli;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.ops.resource.Vms;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
+
+/** Completes the exit of a VM's main command, so that the user's next command finds the VM stopped or removed. */
+final class VmExit {
+    private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(20);
+
+    /** Longer than a guest may take to shut down. Only another attached client that does not read can delay it more. */
+    private static final long LIMIT_NS = TimeUnit.SECONDS.toNanos(15);
+
+    private VmExit() {}
+
+    /** Waits until a VM whose main command has exited or was killed has stopped, and removes it if it has --rm. */
+    static void await(ApiClient client, String vm) {
+        long startNs = System.nanoTime();
+        try {
+            JsonNode shown = client.tree(Vms.GET, null, "", vm);
+            JsonNode id = shown.path("id");
+            while (isStopping(shown) && System.nanoTime() - startNs < LIMIT_NS) {
+                LockSupport.parkNanos(POLL_NS);
+                shown = client.tree(Vms.GET, null, "", vm);
+                if (!shown.path("id").equals(id)) {
+                    return;
+                }
+            }
+            removeIfAutomatic(client, vm, shown);
+        } catch (CliException e) {
+            // The command's result is known, so a VM that is gone or a node that is unreachable must not replace it.
+            return;
+        }
+    }
+
+    /** A running VM with a restart policy may be in its next run already. */
+    private static boolean isStopping(JsonNode vm) {
+        String state = vm.path("state").asText();
+        return state.equals("stopping") || (state.equals("running") && !vm.has("restart"));
+    }
+
+    /** Removes a stopped VM that has --rm. The cluster does so too, but its name would stay taken for some seconds. */
+    static void removeIfAutomatic(ApiClient client, String vm, JsonNode shown) {
+        if (!shown.path("remove").asBoolean() || !StoppedStates.has(shown.path("state").asText())) {
+            return;
+        }
+        try {
+            client.tree(Vms.REMOVE, null, "", vm);
+        } catch (CliException e) {
+            if (e.exitCode() != CliException.NOT_FOUND && exists(client, vm)) {
+                throw e;
+            }
+        }
+    }
+
+    /** An attached {@code run --rm} also removes the VM, and may do so first. */
+    static boolean exists(ApiClient client, String vm) {
+        return Stream.of(client.ask(Vms.LIST, null)).anyMatch(one -> one.name().equals(vm));
+    }
+}

@@ -1,0 +1,131 @@
+package dev.stardust.vm.actor;
+
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.spec.VolumeMount;
+import java.time.Duration;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+
+/**
+ * Postpones a request while a VM that it concerns is starting, stopping or being deleted, so that any command can
+ * follow any other at once. Requests that stop or remove a VM never wait. Confined to the thread of {@link HostActor}.
+ */
+final class TransitionGate {
+    static final Duration RECHECK = Duration.ofMillis(20);
+
+    /** After this time a request proceeds, so that its client gets the reason for the refusal instead of a timeout. */
+    static final Duration LIMIT = Duration.ofSeconds(18);
+
+    private final Map<String, HostActor.HostedVm> vms;
+    private final Predicate<String> commandExited;
+    private final Consumer<HostActor.Command> deliverLater;
+    private final LongSupplier clockNs;
+    private final Map<HostActor.Command, Long> waitingSinceNs = new IdentityHashMap<>();
+
+    /**
+     * @param commandExited whether a VM's main command has exited since the VM started
+     * @param deliverLater delivers a request again after {@link #RECHECK}
+     */
+    TransitionGate(
+            Map<String, HostActor.HostedVm> vms,
+            Predicate<String> commandExited,
+            Consumer<HostActor.Command> deliverLater,
+            LongSupplier clockNs) {
+        this.vms = vms;
+        this.commandExited = commandExited;
+        this.deliverLater = deliverLater;
+        this.clockNs = clockNs;
+    }
+
+    /** Returns whether the request was postponed. */
+    boolean intercepts(HostActor.Command request) {
+        if (mustWait(request)) {
+            long nowNs = clockNs.getAsLong();
+            if (nowNs - waitingSinceNs.computeIfAbsent(request, first -> nowNs) < LIMIT.toNanos()) {
+                deliverLater.accept(request);
+                return true;
+            }
+        }
+        waitingSinceNs.remove(request);
+        return false;
+    }
+
+    private boolean mustWait(HostActor.Command request) {
+        if (request instanceof HostActor.StartVm m) {
+            return hasNamesake(m.spec()) || awaitsVolumes(m.spec());
+        }
+        if (request instanceof HostActor.RunAs m) {
+            return isAboutToStop(m.vm()) || awaitsVolumes(m.spec());
+        }
+        if (request instanceof HostActor.Act m) {
+            return switch (m.verb()) {
+                case START ->
+                    isStopping(m.vm())
+                            || (vms.containsKey(m.vm())
+                                    && awaitsVolumes(vms.get(m.vm()).record().spec()));
+                case PAUSE, SLEEP -> isInTransition(m.vm());
+                case STOP, END, REMOVE, POWER_BUTTON, SHUT_DOWN, UNPAUSE, WAKE -> false;
+            };
+        }
+        if (request instanceof Reconfigure m) {
+            return isInTransition(m.vm()) || awaitsVolumes(m.spec());
+        }
+        if (request instanceof HostActor.SaveBase m) {
+            return isInTransition(m.vm());
+        }
+        if (request instanceof MemoryRequest m) {
+            return m.verb() != MemoryRequest.Verb.SHOW && isStopping(m.vm());
+        }
+        if (request instanceof VolumeOrder m) {
+            return usersOf(m.volume()).stream().anyMatch(this::isStopping);
+        }
+        // A VM that was removed during its start is still listed as starting.
+        return request instanceof HostActor.DeleteVolume m
+                && usersOf(m.volume()).stream().anyMatch(vm -> isIn(vm, VmState.STARTING, VmState.GONE));
+    }
+
+    /** Whether an earlier VM of that name, which the cluster has removed, is still being deleted. */
+    private boolean hasNamesake(ResolvedSpec spec) {
+        String vm = spec.name();
+        return isIn(vm, VmState.GONE)
+                || (isIn(vm, VmState.STARTING) && !vms.get(vm).record().spec().isSameVm(spec));
+    }
+
+    /** Whether another VM is about to release one of the VM's volumes. */
+    private boolean awaitsVolumes(ResolvedSpec spec) {
+        return spec.extras().volumes().stream()
+                .flatMap(volume -> usersOf(volume.name()).stream())
+                .anyMatch(vm -> !vm.equals(spec.name()) && isStopping(vm));
+    }
+
+    private List<String> usersOf(String volume) {
+        return vms.values().stream()
+                .map(HostActor.HostedVm::record)
+                .filter(vm -> vm.spec().extras().volumes().stream()
+                        .map(VolumeMount::name)
+                        .anyMatch(volume::equals))
+                .map(VmRecord::name)
+                .toList();
+    }
+
+    private boolean isInTransition(String vm) {
+        return isIn(vm, VmState.STARTING) || isStopping(vm);
+    }
+
+    private boolean isStopping(String vm) {
+        return isIn(vm, VmState.STOPPING) || isAboutToStop(vm);
+    }
+
+    /** A VM keeps running until its attached clients have received the exit status of its main command. */
+    private boolean isAboutToStop(String vm) {
+        return isIn(vm, VmState.RUNNING) && commandExited.test(vm);
+    }
+
+    private boolean isIn(String vm, VmState... states) {
+        return vms.containsKey(vm) && vms.get(vm).view().in(states);
+    }
+}

@@ -1,0 +1,79 @@
+package dev.stardust.vm.actor;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.VolumeMount;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+class TransitionGateTest {
+    private final Map<String, HostActor.HostedVm> vms = new HashMap<>();
+    private final Set<String> exited = new HashSet<>();
+    private final List<HostActor.Command> postponed = new ArrayList<>();
+    private long nowNs;
+    private final TransitionGate gate = new TransitionGate(vms, exited::contains, postponed::add, () -> nowNs);
+
+    private static ResolvedSpec spec(String name, String id) {
+        return new ResolvedSpec(name, 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, null)
+                .withVolumes(List.of(new VolumeMount("data", "/data", false, 16)))
+                .withId(id);
+    }
+
+    private void enter(VmState state) {
+        VmRecord record = VmRecord.of("v", spec("v", "1"), 1, state, "");
+        vms.put("v", new HostActor.HostedVm(null, VmView.of(record), record));
+    }
+
+    @Test
+    void requestsWaitFromTheExitOfTheCommandUntilTheVmHasStopped() {
+        List<HostActor.Command> requests = List.of(
+                new HostActor.SaveBase("v", "s", "", null, null),
+                new HostActor.Act("v", HostActor.Verb.START, null),
+                new HostActor.StartVm("other", spec("other", "2"), 1, null),
+                new VolumeOrder(VolumeOrder.Verb.KEEP, "data", 16, null, null));
+        enter(VmState.RUNNING);
+        assertFalse(requests.stream().anyMatch(gate::intercepts));
+        exited.add("v");
+        assertTrue(requests.stream().allMatch(gate::intercepts));
+        assertEquals(requests, postponed);
+        enter(VmState.STOPPING);
+        assertTrue(requests.stream().allMatch(gate::intercepts));
+        assertFalse(gate.intercepts(new HostActor.Act("v", HostActor.Verb.STOP, null)));
+        assertFalse(gate.intercepts(new HostActor.Act("v", HostActor.Verb.REMOVE, null)));
+        enter(VmState.STOPPED);
+        assertFalse(requests.stream().anyMatch(gate::intercepts));
+    }
+
+    @Test
+    void aNameAndAVolumeAreFreeOnceTheRemovedVmIsDeleted() {
+        List<HostActor.Command> requests =
+                List.of(new HostActor.StartVm("v", spec("v", "2"), 1, null), new HostActor.DeleteVolume("data", null));
+        enter(VmState.STARTING);
+        assertTrue(requests.stream().allMatch(gate::intercepts));
+        assertFalse(gate.intercepts(new HostActor.StartVm("v", spec("v", "1"), 1, null)), "a repeated start");
+        enter(VmState.GONE);
+        assertTrue(requests.stream().allMatch(gate::intercepts));
+        vms.clear();
+        assertFalse(requests.stream().anyMatch(gate::intercepts));
+    }
+
+    @Test
+    void aRequestProceedsAfterTheLimit() {
+        HostActor.Command request = new HostActor.SaveBase("v", "s", "", null, null);
+        enter(VmState.STARTING);
+        assertTrue(gate.intercepts(request));
+        nowNs += TransitionGate.LIMIT.toNanos();
+        assertFalse(gate.intercepts(request));
+    }
+}
