@@ -84,7 +84,9 @@ final class TargetDriver {
     }
 
     private CompletionStage<RemoteMachine> incoming(VmRecord record, WorkerCommand.PrepareIncoming command) {
-        return copies.vmHost.clearNamesake(record.name()).thenCompose(cleared -> copies.vmHost.save(record))
+        return copies.vmHost
+                .clearNamesake(record.name())
+                .thenCompose(cleared -> copies.vmHost.save(record))
                 .thenCompose(saved -> copies.withVolumes(moving -> moving.arrives(record, command.spec())))
                 .thenCompose(
                         made -> copies.vmHost.incoming(record, MigrationTag.incoming(Json.write(command.attempt()))))

@@ -47,7 +47,8 @@ final class AttachCommand implements Callable<Integer> {
             }
             try (SignalTrap signals = new SignalTrap()) {
                 signals.to(session::signal);
-                SessionClient.End end = GuestSessions.runSession(session, Map.of("stdin", input), terminal, input, true, session::begin, () -> {});
+                SessionClient.End end = GuestSessions.runSession(
+                        session, Map.of("stdin", input), terminal, input, true, session::begin, () -> {});
                 if (end.error().isEmpty() && !session.detached()) {
                     VmExit.await(client, vm);
                 }

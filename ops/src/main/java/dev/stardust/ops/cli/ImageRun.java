@@ -63,7 +63,7 @@ final class ImageRun {
                         this::requireJob);
                 int code = code(end);
                 // After a broken session, the command may still be running.
-if (!remove && !session.detached() && (end.error().isEmpty() || code != GuestSessions.OWN_FAILURE)) {
+                if (!remove && !session.detached() && (end.error().isEmpty() || code != GuestSessions.OWN_FAILURE)) {
                     VmExit.await(client, name);
                 }
                 return code;

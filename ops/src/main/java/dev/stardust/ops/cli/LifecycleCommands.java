@@ -8,7 +8,6 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -86,8 +85,6 @@ final class LifecycleCommands {
                 }
             }
         }
-
-        
 
         final void stop(ApiClient client, String vm, JsonNode there) {
             // The host resumes a paused or sleeping guest in order to shut it down.
@@ -199,11 +196,12 @@ final class LifecycleCommands {
                     && (there.has("restart")
                             || !(there.has("command") && there.path("ready").asBoolean()))) {
                 client.ask(Vms.STOP, null, vm);
+                VmExit.removeIfAutomatic(client, vm, there);
             } else {
                 client.ask(Guests.SIGNAL, new Guests.Signal(signal), vm);
-            }
-            if (signal.matches(AT_ONCE)) {
-                VmExit.await(client, vm);
+                if (signal.matches(AT_ONCE)) {
+                    VmExit.await(client, vm);
+                }
             }
         }
     }

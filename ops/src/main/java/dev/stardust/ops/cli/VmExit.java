@@ -28,7 +28,9 @@ final class VmExit {
                     return;
                 }
             }
-            removeIfAutomatic(client, vm, shown);
+            if (StoppedStates.has(shown.path("state").asText())) {
+                removeIfAutomatic(client, vm, shown);
+            }
         } catch (CliException e) {
             // The command's result is known, so a VM that is gone or a node that is unreachable must not replace it.
             return;
@@ -43,7 +45,7 @@ final class VmExit {
 
     /** Removes a stopped VM that has --rm. The cluster does so too, but its name would stay taken for some seconds. */
     static void removeIfAutomatic(ApiClient client, String vm, JsonNode shown) {
-        if (!shown.path("remove").asBoolean() || !StoppedStates.has(shown.path("state").asText())) {
+        if (!shown.path("remove").asBoolean()) {
             return;
         }
         try {

@@ -58,7 +58,7 @@ final class WaitCommand implements Callable<Integer> {
             }
         }
         VmExit.removeIfAutomatic(client, vm, there);
-boolean failed = there.path("state").asText().equals("failed");
+        boolean failed = there.path("state").asText().equals("failed");
         return there.path("exitCode").asInt(seen != UNKNOWN ? seen : failed ? GuestSessions.OWN_FAILURE : 0);
     }
 

@@ -7,6 +7,7 @@ import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.worker.MachineInfo;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -56,10 +57,31 @@ final class InventoryReader {
                     Map<String, ResolvedSpec> specs = new HashMap<>();
                     read.picture().vms().forEach((name, vm) -> specs.put(name, vm.spec()));
                     return Inventory.plan(
-                            hostId, read.records(), machines, read.picture().placements(), specs, vm -> read.picture()
+                            hostId,
+                            read.records(),
+                            machines,
+                            withoutNamesakes(read.picture().placements(), read.records(), specs),
+                            specs,
+                            vm -> read.picture()
                                     .find(Kind.LEFT_BEHIND, hostId + "/" + vm)
                                     .isPresent());
                 }));
+    }
+
+    /** Omits the placements of VMs that only share their name with one of this host's records, which is then discarded. */
+    static Map<String, Placement> withoutNamesakes(
+            Map<String, Placement> placements, Map<String, VmRecord> records, Map<String, ResolvedSpec> specs) {
+        Map<String, Placement> own = new HashMap<>(placements);
+        records.forEach((vm, record) -> {
+            ResolvedSpec listed = specs.get(vm);
+            if (listed != null
+                    && listed.id() != null
+                    && record.spec().id() != null
+                    && !listed.isSameVm(record.spec())) {
+                own.remove(vm);
+            }
+        });
+        return own;
     }
 
     private record Read(Picture picture, Map<String, VmRecord> records) {}

@@ -198,6 +198,10 @@ record StateEntries(Map<String, String> values, long revision) {
                 List.of(Kind.FENCED, Kind.GUARDS, Kind.LEFT_BEHIND, Kind.BOOTS, Kind.ROLLOUTS, Kind.ROLLOUT_STEPS);
         Map<String, String> next = without(key -> old && isOf(key, outdated)).values;
         hosts.forEach(host -> next.remove(Kind.FENCED.key(host)));
+        // A host may have a newer volume of the same name, whose directory must not count as a leftover.
+        picture()
+                .volumes()
+                .forEach((name, volume) -> next.put(Kind.VOLUMES.key(name), Kind.VOLUMES.write(volume.withId(null))));
         Stream.concat(hosts.stream(), picture().hosts().keySet().stream())
                 .forEach(host -> next.put(Kind.RECLAIMS.key(host), hosts.contains(host) ? "" : Inventory.LATE));
         List<List<Op>> parts = parts(next);

@@ -179,7 +179,24 @@ public final class Vms {
             Integer maxCpus,
             Integer maxMemoryMib,
             List<CpuSocket> sockets,
-            List<String> drift) {
+            List<String> drift,
+            @JsonUnwrapped VmSettings settings) {
+        /** Details without further settings. */
+        public Details(
+                Vm vm,
+                Made made,
+                Boolean remove,
+                String id,
+                Integer revision,
+                Boolean upToDate,
+                List<String> outdated,
+                Integer maxCpus,
+                Integer maxMemoryMib,
+                List<CpuSocket> sockets,
+                List<String> drift) {
+            this(vm, made, remove, id, revision, upToDate, outdated, maxCpus, maxMemoryMib, sockets, drift, null);
+        }
+
         /** Details with the default hotplug limits. */
         public Details(
                 Vm vm,
@@ -260,16 +277,43 @@ public final class Vms {
      * A disk of a VM.
      *
      * @param image the name of the image that the disk was created from, if that image still exists
+     * @param serial its serial number; the guest has it as {@code /dev/disk/by-id/virtio-SERIAL}
+     * @param limitMibs its limit in MiB/s; missing if it has none, like {@code iops}
      */
-    public record Disk(String image, String manifest, boolean readOnly) {}
+    public record Disk(
+            String image,
+            String manifest,
+            boolean readOnly,
+            String serial,
+            Integer limitMibs,
+            Integer iops,
+            Boolean detached) {
+        /** An attached disk without a serial number or limits. */
+        public Disk(String image, String manifest, boolean readOnly) {
+            this(image, manifest, readOnly, null, null, null, null);
+        }
+    }
 
     /**
      * A volume or host directory that is mounted in a guest.
      *
      * @param name the volume's name, or null
      * @param folder the host directory, or null
+     * @param serial the serial number of the volume's disk, or null
      */
-    public record Mount(String name, String folder, String path, boolean readOnly) {}
+    public record Mount(
+            String name,
+            String folder,
+            String path,
+            boolean readOnly,
+            String serial,
+            Boolean replicated,
+            Boolean dedup) {
+        /** A mount without the settings of a volume. */
+        public Mount(String name, String folder, String path, boolean readOnly) {
+            this(name, folder, path, readOnly, null, null, null);
+        }
+    }
 
     /**
      * The current state of a VM's virtual device.

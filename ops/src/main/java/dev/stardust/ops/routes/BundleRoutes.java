@@ -40,6 +40,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.VmPolicy;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.GcPolicy;
 import dev.stardust.vm.spec.Keeping;
@@ -111,7 +112,7 @@ final class BundleRoutes {
             return member.withFiles(() ->
                             new BootFileStore(settings.name(), member.chunks().tier()).stored(vm))
                     .thenCompose(stored -> snapshot != null
-                            ? contents(request, stored, snapshot.made())
+                            ? contents(request, stored, snapshot.policy(), snapshot.made())
                             : collectGarbage(request, picture)
                                     .thenCompose(collected -> packNow(request, picture, stored)));
         });
@@ -134,11 +135,16 @@ final class BundleRoutes {
         return node.get()
                 .snapshots()
                 .keepToPack(picture, request.of(), new Keeping(disksAlone && now.linux() != null, disksAlone, 0))
-                .thenCompose(saved -> contents(request, saved.spec().withBoot(now.boot()), made));
+                .thenCompose(saved -> contents(
+                        request,
+                        saved.spec().withBoot(now.boot()),
+                        VmPolicy.of(picture.vms().get(request.of())),
+                        made));
     }
 
-    private CompletionStage<Contents> contents(Bundles.Pack request, ResolvedSpec saved, String made) {
-        PackedVm vm = PackedVm.of(saved, made, Boolean.FALSE.equals(request.memory()));
+    private CompletionStage<Contents> contents(Bundles.Pack request, ResolvedSpec saved, VmPolicy policy, String made) {
+        PackedVm vm =
+                PackedVm.of(saved, made, Boolean.FALSE.equals(request.memory())).withPolicy(policy);
         if (Boolean.TRUE.equals(request.memory()) && !vm.hasMemory()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
@@ -340,7 +346,7 @@ final class BundleRoutes {
     /** A bundle that passed the trust check, and its VM adapted to this cluster. */
     private record Opened(Picture picture, BundleFile file, BundleContents contents, PackedVm vm) {
         SnapshotEntry snapshot(KeyWrapper keys) throws IOException {
-            return new SnapshotEntry(vm.importedWith(keys), vm.made(), null, null, 0, 0);
+            return new SnapshotEntry(vm.importedWith(keys), vm.made(), null, null, 0, 0).withPolicy(vm.policy());
         }
     }
 

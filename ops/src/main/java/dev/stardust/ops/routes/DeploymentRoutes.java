@@ -265,11 +265,18 @@ final class DeploymentRoutes {
                     "--rm and --restart cannot be combined: a VM is either removed or restarted when it exits");
         }
         return resolved(spec, "", host, moment)
-                .thenApply(wanted -> passes
-                        ? new Resolved(
-                                wanted.picture(),
-                                wanted.vms().stream().map(VmEntry::thatPasses).toList())
-                        : wanted)
+                .thenApply(wanted -> {
+                    String base = spec.vms().get(0).base();
+                    SnapshotEntry source = moment != null || base == null
+                            ? moment
+                            : wanted.picture().all(Kind.SNAPSHOTS).get(base);
+                    return new Resolved(
+                            wanted.picture(),
+                            wanted.vms().stream()
+                                    .map(entry -> passes ? entry.thatPasses() : entry)
+                                    .map(entry -> source == null ? entry : source.inheritedBy(entry, vm::has))
+                                    .toList());
+                })
                 .thenCompose(wanted -> start("", wanted, DeployOptions.CAREFUL, job));
     }
 

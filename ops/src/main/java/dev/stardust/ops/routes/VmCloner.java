@@ -13,6 +13,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VmPolicy;
 import dev.stardust.vm.spec.Keeping;
 import java.util.HashSet;
 import java.util.concurrent.CompletableFuture;
@@ -49,16 +50,21 @@ final class VmCloner {
                     ? CompletableFuture.completedStage(snapshot)
                     : member.snapshots()
                             .keep(picture, request.of(), options(picture, request.of()))
-                            .thenApply(saved -> new SnapshotEntry(saved.spec(), "", null, null, 0, 0));
+                            .thenApply(saved -> new SnapshotEntry(saved.spec(), "", null, null, 0, 0)
+                                    .withPolicy(VmPolicy.of(picture.vms().get(request.of()))));
             return from.thenCompose(source -> starter.start(
                     picture,
                     request.names().stream()
-                            .map(name -> new VmEntry(source.another(request.of(), name), "", host, null, null)
+                            .map(name -> cloneOf(source, request.of(), name, host)
                                     .at(snapshot == null ? null : request.of()))
                             .toList(),
                     DeployOptions.CAREFUL,
                     job));
         });
+    }
+
+    static VmEntry cloneOf(SnapshotEntry source, String sourceName, String name, String host) {
+        return source.inheritedBy(new VmEntry(source.another(sourceName, name), "", host, null, null), field -> false);
     }
 
     /** The clones of a container start from a copy of its disks. */

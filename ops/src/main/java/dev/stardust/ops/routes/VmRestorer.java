@@ -92,7 +92,7 @@ final class VmRestorer {
     }
 
     /** The VM keeps its current host directories, because it may have moved to another host since the snapshot. */
-    private static ResolvedSpec restoredSpec(SnapshotEntry snapshot, String name, VmEntry vm) {
+    static ResolvedSpec restoredSpec(SnapshotEntry snapshot, String name, VmEntry vm) {
         ResolvedSpec spec = snapshot.back(name);
         return snapshot.spec().extras().folders().isEmpty()
                 ? spec

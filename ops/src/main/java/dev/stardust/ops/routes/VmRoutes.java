@@ -110,26 +110,30 @@ final class VmRoutes {
             String host = picture.placed(vm).host();
             CompletionStage<Map<String, VmView>> told =
                     picture.living().contains(host) ? queryHost(member, host) : CompletableFuture.completedFuture(null);
-            return told.thenApply(views -> {
-                Vm described = describe(member, picture, vm, views);
-                VmEntry entry = picture.vms().get(vm);
-                DeploymentStatus status =
-                        entry.deployment().isEmpty() ? null : DeploymentStatus.of(picture, entry.deployment());
-                Shape shape = entry.spec().extras().shape();
-                return new Details(
-                        described,
-                        configuration(picture, entry.spec(), described.hypervisor()),
-                        entry.passing(),
-                        entry.spec().id(),
-                        status == null ? null : status.revisionOf(picture, entry),
-                        status == null ? null : status.isUpToDate(entry),
-                        entry.outdated().isEmpty() ? null : entry.outdated(),
-                        shape.maxCpus() == 0 ? null : shape.maxCpus(),
-                        shape.maxMemoryMib() == 0 ? null : shape.maxMemoryMib(),
-                        shape.sockets() == 1 ? null : sockets(entry.spec()),
-                        status == null ? null : entry.drift());
-            });
+            return told.thenApply(views -> details(member, picture, vm, views));
         });
+    }
+
+    /** @param views the host's report of its VMs, or null if the host did not respond */
+    static Details details(Member member, Picture picture, String vm, Map<String, VmView> views) {
+        Vm described = describe(member, picture, vm, views);
+        VmEntry entry = picture.vms().get(vm);
+        DeploymentStatus status =
+                entry.deployment().isEmpty() ? null : DeploymentStatus.of(picture, entry.deployment());
+        Shape shape = entry.spec().extras().shape();
+        return new Details(
+                described,
+                configuration(picture, entry.spec(), described.hypervisor()),
+                entry.passing(),
+                entry.spec().id(),
+                status == null ? null : status.revisionOf(picture, entry),
+                status == null ? null : status.isUpToDate(entry),
+                entry.outdated().isEmpty() ? null : entry.outdated(),
+                shape.maxCpus() == 0 ? null : shape.maxCpus(),
+                shape.maxMemoryMib() == 0 ? null : shape.maxMemoryMib(),
+                shape.sockets() == 1 ? null : sockets(entry.spec()),
+                status == null ? null : entry.drift(),
+                VmSettingsView.of(entry));
     }
 
     private static List<Vms.CpuSocket> sockets(ResolvedSpec vm) {
@@ -191,12 +195,25 @@ final class VmRoutes {
                 spec.cpus().count(),
                 spec.cpus().template().name(),
                 spec.base() == null ? "" : spec.base(),
-                spec.disks().stream()
-                        .map(disk -> new Vms.Disk(image(picture, disk.origin()), disk.origin(), disk.readOnly()))
+                IntStream.range(0, spec.disks().size())
+                        .mapToObj(i -> disk(picture, spec, i))
                         .toList(),
                 mounts(spec.extras()),
                 ports(spec, hypervisor),
                 MemoryViews.settings(spec));
+    }
+
+    private static Vms.Disk disk(Picture picture, ResolvedSpec spec, int index) {
+        ResolvedSpec.Disk disk = spec.disks().get(index);
+        String serial = Shape.disk(index);
+        return new Vms.Disk(
+                image(picture, disk.origin()),
+                disk.origin(),
+                disk.readOnly(),
+                serial,
+                VmSettingsView.unless(0, disk.limit().mibPerSecond()),
+                VmSettingsView.unless(0, disk.limit().iops()),
+                VmSettingsView.unless(false, !spec.extras().shape().isAttached(serial)));
     }
 
     /**
@@ -216,7 +233,14 @@ final class VmRoutes {
 
     private static List<Vms.Mount> mounts(Extras extras) {
         Stream<Vms.Mount> volumes = extras.volumes().stream()
-                .map(volume -> new Vms.Mount(volume.name(), null, volume.path(), volume.readOnly()));
+                .map(volume -> new Vms.Mount(
+                        volume.name(),
+                        null,
+                        volume.path(),
+                        volume.readOnly(),
+                        volume.serial(),
+                        volume.replicated(),
+                        volume.dedup()));
         Stream<Vms.Mount> folders = extras.folders().stream()
                 .map(folder -> new Vms.Mount(null, folder.folder(), folder.path(), folder.readOnly()));
         return Stream.concat(volumes, folders).toList();

@@ -15,6 +15,7 @@ import dev.stardust.ops.resource.Clusters;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VolumeEntry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -76,6 +77,19 @@ class StateEntriesTest {
         assertEquals(
                 List.of("migrations/web"),
                 state.under("migrations/").stream().map(entry -> entry.key()).toList());
+    }
+
+    @Test
+    void aRecoveredVolumeAcceptsTheDirectoryThatItsHostHasNow() {
+        VolumeEntry volume = new VolumeEntry("a", 64);
+        StateEntries backup = new StateEntries(Map.of("volumes/db", Kind.VOLUMES.write(volume.withNewId())), 7);
+        RegistryState state = RegistryState.EMPTY;
+        for (List<Op> part : backup.forNewRegistry(Set.of("a"), true)) {
+            state = after(state, part);
+        }
+        assertEquals(
+                Kind.VOLUMES.write(volume),
+                state.get("volumes/db").orElseThrow().value());
     }
 
     @Test

@@ -196,7 +196,9 @@ public record Resize(byte[] packedVms, int timeoutS, ActorRef<Scheduler.Decided>
         long mib = moreMib
                 + picture.vms().values().stream()
                         .filter(vm -> vm.deployment().equals(deployment))
-                        .mapToLong(vm -> picture.reservedBy(vm).mapToInt(Quota::countedMib).reduce(vm.largestMib(Quota::countedMib), Math::max))
+                        .mapToLong(vm -> picture.reservedBy(vm)
+                                .mapToInt(Quota::countedMib)
+                                .reduce(vm.largestMib(Quota::countedMib), Math::max))
                         .sum();
         if (mib > limitMib) {
             throw refused(

@@ -1,9 +1,5 @@
 package dev.stardust.scheduler.host;
 
-import dev.stardust.vm.catalog.VolumeEntry;
-
-import java.util.Map;
-
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -24,7 +20,9 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.Rules;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -75,8 +73,9 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
         Picture now = catalog.now();
         return now.allHaveLevel(HostEntry.DENSITY_LEVEL)
                 ? now.goingTo(vm.name())
-// The local view may not yet show that a migration to this host has finished.
-.filter(target -> !target.equals(host)).map(target -> "it is migrating. Try again when the migration has finished")
+                        // The local view may not yet show that a migration to this host has finished.
+                        .filter(target -> !target.equals(host))
+                        .map(target -> "it is migrating. Try again when the migration has finished")
                 : Optional.of("a host runs an older Stardust version. Upgrade it first");
     }
 

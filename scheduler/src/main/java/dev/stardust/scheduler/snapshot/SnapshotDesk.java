@@ -23,6 +23,7 @@ import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VmPolicy;
 import dev.stardust.vm.spec.GcPolicy;
 import dev.stardust.vm.spec.Keeping;
 import java.time.Duration;
@@ -375,6 +376,7 @@ public final class SnapshotDesk {
                             devices)
                     .marked(SnapshotEntry.AUTOMATIC, label.automatic())
                     .marked(SnapshotEntry.UNFLUSHED, unflushed)
+                    .withPolicy(source == null ? null : VmPolicy.of(source))
                     .ofRevision(
                             source == null
                                     ? null

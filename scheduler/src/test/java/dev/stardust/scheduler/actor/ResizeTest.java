@@ -274,10 +274,11 @@ final class ResizeTest {
     @Test
     void aRestoreReturnsToTheSavedSizeAndAResizeDropsTheSavedMemory() {
         SnapshotEntry old = snapshot();
-        int savedMib = usedMib();
         resize(vm().spec().sized(2, 512));
+        int grownMib = usedMib();
         write(Kind.VMS.put("web", vm().back(old.back("old"), "old")));
-        assertEquals(savedMib, usedMib());
+        assertEquals(old.spec().memoryMib(), vm().spec().memoryMib());
+        assertEquals(grownMib, usedMib(), "the next boot takes the larger size again");
         assertEquals("memory", vm().spec().memory());
 
         resize(vm().spec().sized(3, 256));

@@ -1,7 +1,5 @@
 package dev.stardust.scheduler.host;
 
-import dev.stardust.vm.catalog.RolloutEntry;
-
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
@@ -15,6 +13,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.ResolvedSpec.Disk;
+import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VmRevision;
@@ -81,7 +80,9 @@ final class BootPlanTest {
     }
 
     private static int reservedMib(VmEntry vm, Op... others) {
-        Picture picture = Picture.of(RegistryState.EMPTY.apply(1, 1, new Txn("r", List.of(), List.of(others))).state());
+        Picture picture = Picture.of(RegistryState.EMPTY
+                .apply(1, 1, new Txn("r", List.of(), List.of(others)))
+                .state());
         return picture.reservedMib(vm, "a");
     }
 
@@ -100,7 +101,8 @@ final class BootPlanTest {
     void aRollingUpdateReservesTheSizeThatItHasYetToApplyOrMayRollBackTo() {
         VmEntry small = member(spec(128, "image"));
         VmEntry large = member(spec(640, "image"));
-        Op rollout = Kind.ROLLOUTS.put("d", new RolloutEntry("id", RolloutEntry.State.UPDATING, null, null, 1, 2, null, "", null));
+        Op rollout = Kind.ROLLOUTS.put(
+                "d", new RolloutEntry("id", RolloutEntry.State.UPDATING, null, null, 1, 2, null, "", null));
         for (RolloutEntry.Stage stage : List.of(RolloutEntry.Stage.WAITING, RolloutEntry.Stage.HEALTHY)) {
             Op step = Kind.ROLLOUT_STEPS.put("d/v", new RolloutEntry.Step(stage, large));
             assertEquals(reservedMib(large), reservedMib(small, rollout, step));

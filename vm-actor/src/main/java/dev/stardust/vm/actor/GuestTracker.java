@@ -138,10 +138,6 @@ final class GuestTracker {
         }
     }
 
-    boolean hasCommandExited(String vm) {
-        return commandEnds.containsKey(vm);
-    }
-
     void forget(String vm) {
         views.remove(vm);
         commandEnds.remove(vm);

@@ -222,7 +222,7 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         sleep = host instanceof LocalVmHost local
                 ? new SleepHandler(context, local, guests, bases, changes, vms, guestTracker)
                 : null;
-        gate = new TransitionGate(vms, guestTracker::hasCommandExited, this::deliverLater, System::nanoTime);
+        gate = new TransitionGate(vms, this::deliverLater, System::nanoTime);
     }
 
     private void deliverLater(Command request) {

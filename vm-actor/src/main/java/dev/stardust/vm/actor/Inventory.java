@@ -85,8 +85,8 @@ public final class Inventory {
         List<Step> steps = new ArrayList<>();
         for (String vm : names) {
             Placement placement = placements.get(vm);
+            boolean here = placement != null && placement.host().equals(self);
             VmRecord record = records.get(vm);
-            boolean here = placement != null && placement.host().equals(self) && !isNamesake(record, specs.get(vm));
             MachineInfo machine = machines.get(vm);
             if (record != null && !here && leftBehind.test(vm)) {
                 VmState state = machine == null ? VmState.STOPPED : VmState.RUNNING;
@@ -111,15 +111,6 @@ public final class Inventory {
         return steps;
     }
 
-    /** Whether the host's record belongs to an earlier VM than the one that is now placed here under that name. */
-    private static boolean isNamesake(VmRecord record, ResolvedSpec placed) {
-        return record != null
-                && placed != null
-                && record.spec().id() != null
-                && placed.id() != null
-                && !placed.isSameVm(record.spec());
-    }
-
     /**
      * Returns the change that adds this host's newer VMs to a cluster state that was recovered from a backup. A VM that
      * belongs to another host is marked as left behind, so that its disks are preserved.
@@ -136,12 +127,9 @@ public final class Inventory {
                 records.values().stream().map(VmRecord::spec).toList());
         Map<String, VolumeEntry> volumes = new TreeMap<>();
         picture.volumes().forEach((name, volume) -> {
-            // The host's directory may be that of a namesake created after the backup, so the id no longer applies.
-            VolumeEntry adopted = volume.withMountable(volume.mountable() != null && held.contains(name))
-                    .withId(null);
-            if (volume.host().equals(self) && !adopted.equals(volume)) {
+            if (volume.host().equals(self) && volume.mountable() != null && !held.contains(name)) {
                 when.add(picture.unchanged(Kind.VOLUMES, name));
-                volumes.put(name, adopted);
+                volumes.put(name, volume.withMountable(false));
             }
         });
         records.forEach((vm, record) -> {

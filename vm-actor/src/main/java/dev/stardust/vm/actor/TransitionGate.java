@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
-import java.util.function.Predicate;
 
 /**
  * Postpones a request while a VM that it concerns is starting, stopping or being deleted, so that any command can
@@ -21,22 +20,17 @@ final class TransitionGate {
     static final Duration LIMIT = Duration.ofSeconds(18);
 
     private final Map<String, HostActor.HostedVm> vms;
-    private final Predicate<String> commandExited;
+
     private final Consumer<HostActor.Command> deliverLater;
     private final LongSupplier clockNs;
-    private final Map<HostActor.Command, Long> waitingSinceNs = new IdentityHashMap<>();
+    private final IdentityHashMap<HostActor.Command, Long> waitingSinceNs = new IdentityHashMap<>();
 
-    /**
-     * @param commandExited whether a VM's main command has exited since the VM started
-     * @param deliverLater delivers a request again after {@link #RECHECK}
-     */
+    /** @param deliverLater delivers a request again after {@link #RECHECK} */
     TransitionGate(
-            Map<String, HostActor.HostedVm> vms,
-            Predicate<String> commandExited,
-            Consumer<HostActor.Command> deliverLater,
-            LongSupplier clockNs) {
+            Map<String, HostActor.HostedVm> vms, Consumer<HostActor.Command> deliverLater, LongSupplier clockNs) {
+
         this.vms = vms;
-        this.commandExited = commandExited;
+
         this.deliverLater = deliverLater;
         this.clockNs = clockNs;
     }
@@ -59,7 +53,7 @@ final class TransitionGate {
             return hasNamesake(m.spec()) || awaitsVolumes(m.spec());
         }
         if (request instanceof HostActor.RunAs m) {
-            return isAboutToStop(m.vm()) || awaitsVolumes(m.spec());
+            return awaitsVolumes(m.spec());
         }
         if (request instanceof HostActor.Act m) {
             return switch (m.verb()) {
@@ -117,12 +111,7 @@ final class TransitionGate {
     }
 
     private boolean isStopping(String vm) {
-        return isIn(vm, VmState.STOPPING) || isAboutToStop(vm);
-    }
-
-    /** A VM keeps running until its attached clients have received the exit status of its main command. */
-    private boolean isAboutToStop(String vm) {
-        return isIn(vm, VmState.RUNNING) && commandExited.test(vm);
+        return isIn(vm, VmState.STOPPING);
     }
 
     private boolean isIn(String vm, VmState... states) {

@@ -16,6 +16,7 @@ import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.StoredFile;
+import dev.stardust.vm.catalog.VmPolicy;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.network.PortForward;
 import dev.stardust.vm.spec.Boot;
@@ -25,6 +26,7 @@ import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.StoredBootFile;
 import dev.stardust.vm.spec.StoredSave;
+import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.spec.Workload;
 import java.io.IOException;
@@ -49,12 +51,14 @@ import java.util.stream.Stream;
  * @param wants the host resources that the VM used, or null for none
  * @param regionsKey the key of the saved persistent memory in hex, or null. It is kept out of the spec, because specs
  *     are stored in the cluster state
+ * @param policy the {@link VmPolicy#portable} settings of the VM, or null for none
  */
 public record PackedVm(
         String made,
         ResolvedSpec vm,
         @JsonInclude(JsonInclude.Include.NON_NULL) Wants wants,
-        @JsonInclude(JsonInclude.Include.NON_NULL) String regionsKey) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) String regionsKey,
+        @JsonInclude(JsonInclude.Include.NON_NULL) VmPolicy policy) {
     private static final int MOST_CPUS = 32;
     private static final int MOST_DISKS = 8;
 
@@ -109,6 +113,15 @@ public record PackedVm(
                             folders.stream().map(path -> "-v FOLDER:" + path))
                     .collect(Collectors.joining(" "));
         }
+    }
+
+    public PackedVm {
+        policy = policy == null || policy.portable().equals(VmPolicy.NONE) ? null : policy.portable();
+    }
+
+    /** Describes a VM without labels or policies. */
+    public PackedVm(String made, ResolvedSpec vm, Wants wants, String regionsKey) {
+        this(made, vm, wants, regionsKey, null);
     }
 
     /** Describes a VM without a key for its persistent memory. */
@@ -207,17 +220,22 @@ public record PackedVm(
 
     /** Returns a copy with other regions, and without any key for them. */
     public PackedVm withRegions(StoredSave save) {
-        return new PackedVm(made, vm.withRegions(withKey(save, null)), wants);
+        return new PackedVm(made, vm.withRegions(withKey(save, null)), wants, null, policy);
+    }
+
+    /** Returns a copy with the portable part of these settings, which may be null. */
+    public PackedVm withPolicy(VmPolicy other) {
+        return new PackedVm(made, vm, wants, regionsKey, other);
     }
 
     /** Returns a copy with the key of the regions, for writing to an encrypted bundle. */
     public PackedVm withRegionsKey(byte[] key) {
-        return new PackedVm(made, vm, wants, HexFormat.of().formatHex(key));
+        return new PackedVm(made, vm, wants, HexFormat.of().formatHex(key), policy);
     }
 
     /** Returns a copy that is safe to display. */
     public PackedVm withoutRegionsKey() {
-        return new PackedVm(made, vm, wants);
+        return new PackedVm(made, vm, wants, null, policy);
     }
 
     /** Returns the spec for the importing cluster, whose key store wraps the key of the regions. Blocks. */
@@ -284,12 +302,13 @@ public record PackedVm(
                         made,
                         vm.withSystem(vm.disks(), vm.linux(), vm.workload().withSecrets(files)),
                         wants,
-                        regionsKey);
+                        regionsKey,
+                        policy);
     }
 
     /** Returns a copy without memory. */
     public PackedVm disksAlone() {
-        return new PackedVm(made, of(vm, made, true).vm(), wants, regionsKey);
+        return new PackedVm(made, of(vm, made, true).vm(), wants, regionsKey, policy);
     }
 
     /** Returns the JSON that is stored in a bundle. */
@@ -310,7 +329,8 @@ public record PackedVm(
             PackedVm known = of(said.vm(), Objects.toString(said.made(), ""), false);
             known.validate();
             said.validateRegions();
-            return new PackedVm(known.made(), known.vm(), said.wants(), said.regionsKey());
+            said.validatePolicy();
+            return new PackedVm(known.made(), known.vm(), said.wants(), said.regionsKey(), said.policy());
         } catch (ClusterException | IllegalArgumentException | NullPointerException e) {
             throw new BundleException(
                     "the VM description in " + file
@@ -353,6 +373,15 @@ public record PackedVm(
         if (hasMemory()) {
             requireId(vm.state());
             require(vm.hypervisor() != Hypervisor.AUTO);
+        }
+    }
+
+    private void validatePolicy() {
+        if (policy != null) {
+            require(VmSpec.areValidLabels(policy.labels()));
+            require(policy.rules().idleTimeoutS() == null
+                    || isWait(policy.rules().idleTimeoutS()));
+            require(policy.rules().gcPolicy().isValid());
         }
     }
 

@@ -18,6 +18,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -35,6 +36,7 @@ import java.util.stream.Stream;
  * @param revision the revision of its deployment that the VM ran, or null
  * @param copiedBytes the bytes of memory that were copied and hashed, or null
  * @param devices the reports of the devices, if a snapshot of the disks includes them; otherwise null
+ * @param policy the settings that copies inherit besides the spec; null if the VM had none
  */
 public record SnapshotEntry(
         ResolvedSpec spec,
@@ -48,7 +50,8 @@ public record SnapshotEntry(
         Set<String> marks,
         Integer revision,
         Long copiedBytes,
-        JsonNode devices) {
+        JsonNode devices,
+        VmPolicy policy) {
     /** Marks a snapshot that cannot be removed. */
     public static final String PROTECTED = "protected";
 
@@ -64,6 +67,37 @@ public record SnapshotEntry(
     public SnapshotEntry {
         marks = marks == null || marks.isEmpty() ? null : Collections.unmodifiableSet(new TreeSet<>(marks));
         devices = devices == null || devices.isNull() ? null : devices;
+        policy = VmPolicy.NONE.equals(policy) ? null : policy;
+    }
+
+    /** A snapshot without settings for its copies. */
+    public SnapshotEntry(
+            ResolvedSpec spec,
+            String made,
+            String message,
+            String parent,
+            long ownBytes,
+            long pausedUs,
+            Boolean scheduled,
+            Part part,
+            Set<String> marks,
+            Integer revision,
+            Long copiedBytes,
+            JsonNode devices) {
+        this(
+                spec,
+                made,
+                message,
+                parent,
+                ownBytes,
+                pausedUs,
+                scheduled,
+                part,
+                marks,
+                revision,
+                copiedBytes,
+                devices,
+                null);
     }
 
     /** A snapshot without device reports or the amount of copied memory. */
@@ -130,13 +164,60 @@ public record SnapshotEntry(
     /** Returns a copy with another parent. */
     public SnapshotEntry after(String other) {
         return new SnapshotEntry(
-                spec, made, message, other, ownBytes, pausedUs, scheduled, part, marks, revision, copiedBytes, devices);
+                spec,
+                made,
+                message,
+                other,
+                ownBytes,
+                pausedUs,
+                scheduled,
+                part,
+                marks,
+                revision,
+                copiedBytes,
+                devices,
+                policy);
+    }
+
+    /** Returns a copy with other settings for its copies, which may be null. */
+    public SnapshotEntry withPolicy(VmPolicy other) {
+        return new SnapshotEntry(
+                spec,
+                made,
+                message,
+                parent,
+                ownBytes,
+                pausedUs,
+                scheduled,
+                part,
+                marks,
+                revision,
+                copiedBytes,
+                devices,
+                other);
+    }
+
+    /** Returns the entry of a copy with the saved VM's settings; see {@link VmPolicy#inheritedBy}. */
+    public VmEntry inheritedBy(VmEntry copy, Predicate<String> given) {
+        return policy == null ? copy : policy.inheritedBy(copy, given);
     }
 
     /** Returns this snapshot as one of a VM that ran revision {@code number}, which may be null. */
     public SnapshotEntry ofRevision(Integer number) {
         return new SnapshotEntry(
-                spec, made, message, parent, ownBytes, pausedUs, scheduled, part, marks, number, copiedBytes, devices);
+                spec,
+                made,
+                message,
+                parent,
+                ownBytes,
+                pausedUs,
+                scheduled,
+                part,
+                marks,
+                number,
+                copiedBytes,
+                devices,
+                policy);
     }
 
     /** Whether the snapshot has that mark. */
@@ -157,7 +238,19 @@ public record SnapshotEntry(
             all.remove(mark);
         }
         return new SnapshotEntry(
-                spec, made, message, parent, ownBytes, pausedUs, scheduled, part, all, revision, copiedBytes, devices);
+                spec,
+                made,
+                message,
+                parent,
+                ownBytes,
+                pausedUs,
+                scheduled,
+                part,
+                all,
+                revision,
+                copiedBytes,
+                devices,
+                policy);
     }
 
     /** Whether the snapshot's VM still exists. A later VM of the same name does not count. */
@@ -243,7 +336,8 @@ public record SnapshotEntry(
      */
     public ResolvedSpec begin(VmSpec wanted) {
         String snapshot = wanted.base();
-        ResolvedSpec began = another(snapshot, wanted.name());
+        ResolvedSpec clone = another(snapshot, wanted.name());
+        ResolvedSpec began = wanted.strict() ? SpecRestore.isolated(clone) : clone;
         if (wanted.extras().dedup() != null) {
             began = began.withExtras(began.extras().withDedup(wanted.extras().dedup()));
         }

@@ -31,6 +31,28 @@ final class SpecRestore {
                         .toList());
     }
 
+    /** Returns the spec with strict isolation. */
+    static ResolvedSpec isolated(ResolvedSpec vm) {
+        return new ResolvedSpec(
+                vm.name(),
+                vm.memoryMib(),
+                vm.cpus(),
+                vm.boot(),
+                vm.disks(),
+                vm.networks(),
+                vm.extras(),
+                vm.base(),
+                vm.memory(),
+                vm.state(),
+                true,
+                vm.spread(),
+                vm.hypervisor(),
+                vm.linux(),
+                vm.workload(),
+                vm.itself(),
+                vm.id());
+    }
+
     /** Returns the disks for a copy of a saved VM. The origin of a copy is the saved content, not the image. */
     static List<ResolvedSpec.Disk> disksOfCopy(ResolvedSpec saved) {
         return saved.disks().stream().map(disk -> disk.now(disk.manifest())).toList();

@@ -1,5 +1,6 @@
 package dev.stardust.vm.spec;
 
+import com.fasterxml.jackson.annotation.JsonIgnore;
 import java.time.Duration;
 import java.util.List;
 import java.util.OptionalInt;
@@ -30,6 +31,14 @@ public record GcPolicy(int idleS, List<String> before, int timeoutS) {
 
     public GcPolicy {
         before = OPERATIONS.stream().filter(before::contains).toList();
+    }
+
+    /** Whether a deployment file could have set this policy. */
+    @JsonIgnore
+    public boolean isValid() {
+        return (idleS == 0 || (idleS >= MIN_IDLE_S && idleS <= MAX_IDLE_S))
+                && timeoutS >= 1
+                && timeoutS <= MAX_TIMEOUT_S;
     }
 
     /** Reads a VM's policy, or returns null if it has none. Errors are recorded in the reader. */

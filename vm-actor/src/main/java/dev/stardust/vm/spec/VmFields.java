@@ -34,7 +34,7 @@ final class VmFields {
     private static final int MOST_DISK_MIB = 4 << 20;
 
     private static final int MAX_IOPS = 10_000_000;
-    private static final int MAX_LABELS = 64;
+    static final int MAX_LABELS = 64;
 
     /** The VMM's limit for a kernel command line, excluding the options that the VMM appends. */
     private static final int MAX_ARGS_BYTES = 2047;
@@ -44,8 +44,8 @@ final class VmFields {
     private static final Pattern PATH = Pattern.compile("/[^\\x00]{0,4000}");
     private static final Pattern ENTRY = Pattern.compile("[\\x20-\\x7e]{1,100}");
     private static final Pattern DISK_LIMIT = Pattern.compile("[1-9][0-9]{0,4}MiB/s");
-    private static final Pattern LABEL_KEY = Pattern.compile("[^=\\s\\p{Cntrl}]{1,128}");
-    private static final Pattern LABEL_VALUE = Pattern.compile("[^\\p{Cntrl}]{0,255}");
+    static final Pattern LABEL_KEY = Pattern.compile("[^=\\s\\p{Cntrl}]{1,128}");
+    static final Pattern LABEL_VALUE = Pattern.compile("[^\\p{Cntrl}]{0,255}");
     private static final Pattern PROTOCOL = Pattern.compile(Arrays.stream(BootSpec.Protocol.values())
             .map(protocol -> protocol.name().toLowerCase(Locale.ROOT))
             .collect(Collectors.joining("|")));

@@ -44,6 +44,13 @@ public record VmSpec(
         labels = Collections.unmodifiableMap(new LinkedHashMap<>(labels));
     }
 
+    /** Whether a deployment file could have set these labels. Internal: not part of the supported API. */
+    public static boolean areValidLabels(Map<String, String> labels) {
+        return labels.size() <= VmFields.MAX_LABELS
+                && labels.keySet().stream().allMatch(VmFields.LABEL_KEY.asMatchPredicate())
+                && labels.values().stream().allMatch(VmFields.LABEL_VALUE.asMatchPredicate());
+    }
+
     /** Returns a copy with other vCPUs. */
     public VmSpec with(Cpus other) {
         return new VmSpec(

@@ -69,14 +69,6 @@ final class InventoryTest {
     }
 
     @Test
-    void discardsAnEarlierVmOfTheSameName() {
-        VmRecord earlier = VmRecord.of("vm", SPEC.withId("1"), 1, VmState.STOPPED, "");
-        assertEquals(
-                List.of(new Step.Discard("vm")),
-                Inventory.plan("me", Map.of("vm", earlier), Map.of(), Map.of("vm", new Placement("me", 1)), Map.of("vm", SPEC.withId("2"))));
-    }
-
-    @Test
     void discardsMachineOfOlderEpoch() {
         assertEquals(
                 new Step.Discard("vm"),

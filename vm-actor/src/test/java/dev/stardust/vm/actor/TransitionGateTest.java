@@ -11,21 +11,31 @@ import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class TransitionGateTest {
     private final Map<String, HostActor.HostedVm> vms = new HashMap<>();
-    private final Set<String> exited = new HashSet<>();
+
     private final List<HostActor.Command> postponed = new ArrayList<>();
     private long nowNs;
-    private final TransitionGate gate = new TransitionGate(vms, exited::contains, postponed::add, () -> nowNs);
+    private final TransitionGate gate = new TransitionGate(vms, postponed::add, () -> nowNs);
 
     private static ResolvedSpec spec(String name, String id) {
-        return new ResolvedSpec(name, 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, null)
+        return new ResolvedSpec(
+                        name,
+                        64,
+                        Cpus.ONE,
+                        Boot.TEST_GUEST,
+                        List.of(),
+                        List.of(),
+                        Extras.NONE,
+                        null,
+                        null,
+                        null,
+                        false,
+                        null)
                 .withVolumes(List.of(new VolumeMount("data", "/data", false, 16)))
                 .withId(id);
     }
@@ -36,7 +46,7 @@ class TransitionGateTest {
     }
 
     @Test
-    void requestsWaitFromTheExitOfTheCommandUntilTheVmHasStopped() {
+    void requestsWaitUntilTheVmHasStopped() {
         List<HostActor.Command> requests = List.of(
                 new HostActor.SaveBase("v", "s", "", null, null),
                 new HostActor.Act("v", HostActor.Verb.START, null),
@@ -44,11 +54,9 @@ class TransitionGateTest {
                 new VolumeOrder(VolumeOrder.Verb.KEEP, "data", 16, null, null));
         enter(VmState.RUNNING);
         assertFalse(requests.stream().anyMatch(gate::intercepts));
-        exited.add("v");
-        assertTrue(requests.stream().allMatch(gate::intercepts));
-        assertEquals(requests, postponed);
         enter(VmState.STOPPING);
         assertTrue(requests.stream().allMatch(gate::intercepts));
+        assertEquals(requests, postponed);
         assertFalse(gate.intercepts(new HostActor.Act("v", HostActor.Verb.STOP, null)));
         assertFalse(gate.intercepts(new HostActor.Act("v", HostActor.Verb.REMOVE, null)));
         enter(VmState.STOPPED);

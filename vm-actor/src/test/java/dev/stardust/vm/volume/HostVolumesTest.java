@@ -1,13 +1,5 @@
 package dev.stardust.vm.volume;
 
-import dev.stardust.vm.catalog.VolumeEntry;
-
-import java.util.stream.Stream;
-
-import java.util.Optional;
-
-import java.util.Map;
-
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -18,6 +10,7 @@ import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.offline.VolumeStreams;
 import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.disk.DiskOpener;
 import dev.stardust.vm.disk.VolumeBlockBackend;
 import dev.stardust.vm.layout.DataLayout;
@@ -28,6 +21,9 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;

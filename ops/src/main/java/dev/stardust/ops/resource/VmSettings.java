@@ -1,0 +1,70 @@
+package dev.stardust.ops.resource;
+
+import java.util.List;
+import java.util.Map;
+
+/**
+ * The settings of a VM beyond {@link Vms.Made}, named as in a deployment file where that name is free. A setting that
+ * has its default is missing. Internal: not part of the supported API.
+ *
+ * @param secrets the host file of each secret, not its content
+ * @param readOnly whether the root file system is read-only
+ * @param optionalDevices the setting of each optional device, such as {@code rng}
+ * @param requestedHypervisor the hypervisor or runtime that the VM needs
+ * @param pinnedHost the host that the VM must run on
+ */
+public record VmSettings(
+        Map<String, String> env,
+        String workdir,
+        String user,
+        Map<String, String> secrets,
+        HealthCheck healthCheck,
+        String hostname,
+        Map<String, String> hosts,
+        List<String> dns,
+        Map<String, String> tmpfs,
+        Boolean readOnly,
+        Integer stopSignal,
+        String boot,
+        String isoEntry,
+        List<BootModule> modules,
+        List<Network> networks,
+        Map<String, String> optionalDevices,
+        Boolean dedup,
+        @OneOf({"strict"}) String isolation,
+        String requestedHypervisor,
+        String pinnedHost,
+        String spread,
+        Placement placement,
+        Integer priority,
+        Boolean rebalance,
+        @OneOf({"snapshot", "host"}) String restartFrom,
+        Integer idleTimeoutS,
+        Gc gc,
+        Schedule snapshots) {
+    /** A command that tests the guest's workload. */
+    public record HealthCheck(List<String> command, int intervalS, int timeoutS, int retries) {}
+
+    /** A module of a Multiboot kernel. */
+    public record BootModule(String path, String args) {}
+
+    /** A network interface. Without {@code bridge}, it uses NAT. */
+    public record Network(String name, String bridge, String mac, int mtu, Integer limitMbits, Boolean detached) {}
+
+    /** The constraints on the VM's host. */
+    public record Placement(Map<String, String> require, Map<String, String> prefer, String with, Boolean apart) {}
+
+    /** When the guest's garbage is collected. */
+    public record Gc(int idleS, List<String> before, int timeoutS) {}
+
+    /** The schedule, retention and content of automatic snapshots. */
+    public record Schedule(
+            long everyS,
+            int keepLast,
+            int keepHourly,
+            int keepDaily,
+            boolean quiesce,
+            @OneOf({"all", "disks"}) String include,
+            Integer level,
+            Boolean includeDevices) {}
+}

@@ -1,0 +1,79 @@
+package dev.stardust.vm.catalog;
+
+import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.SnapshotPolicy;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.function.Predicate;
+
+/**
+ * The settings of a VM that are not part of its machine, and that its copies inherit.
+ *
+ * <p>Internal: not part of the supported API.
+ *
+ * @param snapshots the snapshot schedule, or null
+ */
+public record VmPolicy(Map<String, String> labels, Rules rules, SnapshotPolicy snapshots) {
+    public static final VmPolicy NONE = new VmPolicy(null, null, null);
+
+    public VmPolicy {
+        labels = labels == null ? Map.of() : Collections.unmodifiableMap(new LinkedHashMap<>(labels));
+        rules = rules == null ? Rules.NONE : rules;
+    }
+
+    public static VmPolicy of(VmEntry vm) {
+        return new VmPolicy(vm.labels(), vm.rules(), vm.snapshots());
+    }
+
+    /** Returns the part that a bundle carries. Restarts, placement and schedules are for each cluster to decide. */
+    public VmPolicy portable() {
+        Rules none = Rules.NONE;
+        return new VmPolicy(
+                labels,
+                new Rules(
+                        none.restart(),
+                        none.tries(),
+                        none.from(),
+                        none.stays(),
+                        none.priority(),
+                        none.require(),
+                        none.prefer(),
+                        none.with(),
+                        none.apart(),
+                        rules.gc(),
+                        rules.idleTimeoutS()),
+                null);
+    }
+
+    /**
+     * Returns the entry of a copy with these settings. The copy is not placed with or apart from the original's peers.
+     *
+     * @param given whether the request for the copy sets a field of a deployment file, which then takes precedence
+     */
+    public VmEntry inheritedBy(VmEntry copy, Predicate<String> given) {
+        Rules own = copy.ruled();
+        Function<String, Rules> source = field -> given.test(field) ? own : rules;
+        Rules restarts = copy.passing() != null ? own : source.apply("restart");
+        Rules placement = source.apply("placement");
+        boolean canSleep = SaveRestrictions.whySleepless(copy.spec()).isEmpty();
+        Rules merged = new Rules(
+                restarts.restart(),
+                restarts.tries(),
+                restarts.from(),
+                source.apply("rebalance").stays(),
+                source.apply("priority").priority(),
+                placement.require(),
+                placement.prefer(),
+                own.with(),
+                own.apart(),
+                source.apply("gc").gc(),
+                (canSleep ? source.apply("idleTimeout") : own).idleTimeoutS());
+        Map<String, String> all = new LinkedHashMap<>(labels);
+        all.putAll(of(copy).labels());
+        return copy.labelled(all.isEmpty() ? null : all)
+                .under(merged.equals(Rules.NONE) ? null : merged)
+                .scheduled(given.test("snapshots") ? copy.snapshots() : snapshots);
+    }
+}
