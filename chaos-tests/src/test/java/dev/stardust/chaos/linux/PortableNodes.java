@@ -40,8 +40,7 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
      * Turns off the kernel's self-tests and its mitigations. Page table isolation makes QEMU flush its caches on every
      * system call, and the timer check fails on a busy host. {@code ReadmeTest} and {@code DemoTest} boot without this.
      */
-    private static final String GUEST_CMDLINE =
-            "mitigations=off cryptomgr.notests no_timer_check initcall_blacklist=ftrace_check_for_weak_functions";
+    private static final String GUEST_CMDLINE = "mitigations=off cryptomgr.notests no_timer_check";
 
     private final Path folder;
     private final LocalCluster nodes;
