@@ -11,7 +11,7 @@ library() { # output, sources
 library "$1/qemu/preload.so" qemu/preload.c qemu/tcg.c memory/arrive.c memory/window.c
 library "$1/worker/libarrive.so" memory/arrive.c memory/window.c
 shim=$1/container/stardust-shim
-if [ ! -e "$shim" ] || [ -n "$(find container -type f -newer "$shim")" ]; then
+if [ ! -e "$shim" ] || [ -n "$(find container agent/handles.? -type f -newer "$shim")" ]; then
   mkdir -p "$(dirname "$shim")"
-  ${CC:-gcc} -Os -s -static -pthread -Wall -Wextra -Werror -fstack-protector-strong -o "$shim" container/*.c
+  ${CC:-gcc} -Os -s -static -pthread -Wall -Wextra -Werror -fstack-protector-strong -o "$shim" container/*.c agent/handles.c
 fi

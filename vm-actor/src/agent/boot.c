@@ -3,6 +3,7 @@
 
 #include "agent.h"
 #include "cmdline.h"
+#include "defaults.h"
 #include "deferred.h"
 #include "identity.h"
 #include "modules.h"
@@ -17,13 +18,12 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/reboot.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { FOLLOW_STEP_MS = 20, SOFT_DESCRIPTORS = 1024, HARD_DESCRIPTORS = 524288 };
+enum { FOLLOW_STEP_MS = 20 };
 
 static const char beside_name[] = "/stardust-agent";
 
@@ -120,14 +120,13 @@ static void begin_console(void) {
 
 /* Sets up the system as PID 1, before any other process runs. */
 static void begin_system(void) {
-    const struct rlimit descriptors = {.rlim_cur = SOFT_DESCRIPTORS, .rlim_max = HARD_DESCRIPTORS};
     const char *host = cmdline_word("stardust.host");
     if (host != NULL) {
         resolver_write_name(host);
     }
     identity_first_machine_id();
     mounts_of_system();
-    setrlimit(RLIMIT_NOFILE, &descriptors);
+    defaults_of_system();
     reboot(RB_DISABLE_CAD); /* Ctrl-Alt-Del now sends a signal. */
 }
 

@@ -13,6 +13,8 @@
 enum { LINE_BYTES = 4096, WAITING_BYTES = 4 * LINE_BYTES };
 
 static int console = -1;
+/* In a container: the read end of the pipe that is the agent's own output. */
+static int relay = -1;
 
 /* The incomplete last lines of standard output and standard error. */
 static struct {
@@ -27,9 +29,25 @@ void console_open(const char *path) {
     console = open(path, O_WRONLY | O_NOCTTY | O_NONBLOCK | O_CLOEXEC);
 }
 
-void console_use(int fd) {
-    fcntl(fd, F_SETFL, O_NONBLOCK);
-    console = fd;
+static void relay_ready(void *context, short events) {
+    (void)context;
+    (void)events;
+    ssize_t n = read(relay, waiting + waiting_length, WAITING_BYTES - waiting_length);
+    waiting_length += n > 0 ? (size_t)n : 0;
+    console_pour();
+}
+
+void console_use_socket(void) {
+    int ends[2];
+    console = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
+    fcntl(console, F_SETFL, O_NONBLOCK);
+    if (pipe2(ends, O_NONBLOCK | O_CLOEXEC) == 0) {
+        relay = ends[0];
+        dup2(ends[1], STDOUT_FILENO);
+        close(ends[1]);
+    }
+    dup2(STDOUT_FILENO, STDERR_FILENO);
+    console_pour();
 }
 
 static void end_line(int which) {
@@ -94,6 +112,11 @@ void console_pour(void) {
     }
     memmove(waiting, waiting + done, waiting_length - done);
     waiting_length -= done;
+    if (relay >= 0 && waiting_length < WAITING_BYTES) {
+        watch(relay, POLLIN, relay_ready, NULL);
+    } else if (relay >= 0) {
+        unwatch(relay);
+    }
     if (console >= 0 && waiting_length > 0) {
         watch(console, POLLOUT, ready, NULL);
     } else if (console >= 0) {

@@ -8,8 +8,11 @@
 
 /* Sends all further output to `path`. */
 void console_open(const char *path);
-/* Sends all further output to an open descriptor. */
-void console_use(int fd);
+/*
+ * Sends all further output to the socket that is standard output. Images log to /proc/1/fd/1 and /proc/1/fd/2, and a socket
+ * cannot be opened there, so both become a pipe that is copied to the socket.
+ */
+void console_use_socket(void);
 /* Queues output and returns how many bytes were accepted, which is fewer than `length` if the console is slow. */
 size_t console_take(bool errors, const uint8_t *bytes, size_t length);
 /* Flushes incomplete lines. */

@@ -3,6 +3,7 @@
 
 #include "cmdline.h"
 #include "console.h"
+#include "defaults.h"
 #include "identity.h"
 #include "mounts.h"
 #include "resolver.h"
@@ -57,11 +58,11 @@ bool container_begin(const char *options) {
     }
     /* From here on programs of the image may run. They must not reach the shim's descriptors. */
     close(CONTAINER_SETUP);
-    dup2(STDOUT_FILENO, STDERR_FILENO);
     fcntl(CONTAINER_LISTENER, F_SETFD, FD_CLOEXEC);
     fcntl(CONTAINER_LISTENER, F_SETFL, O_NONBLOCK);
-    console_use(STDOUT_FILENO);
+    console_use_socket();
     mounts_of_container();
+    defaults_of_system();
     identity_claim_disk(false);
     identity_first_machine_id();
     resolver_write_name(name);

@@ -3,6 +3,7 @@
 
 #include "cmdline.h"
 #include "grow.h"
+#include "handles.h"
 #include "little.h"
 #include "modules.h"
 #include "options.h"
@@ -157,10 +158,15 @@ bool layers_mount(const char *target, unsigned long flags, const char *options) 
     if (!mapped && !mount_layers(&table, disk, "", lower)) {
         return false;
     }
+    char top[PATH_BYTES];
+    snprintf(top, sizeof top, "%d", table.count);
+    /* xino would give the image's files inode numbers of 64 bits, on which stat and readdir fail in 32-bit programs. */
     if ((flags & MS_RDONLY) != 0) {
-        snprintf(text, sizeof text, "lowerdir=disk/upper%s,redirect_dir=follow,xino=on,metacopy=off", lower);
+        snprintf(text, sizeof text, "lowerdir=disk/upper%s,redirect_dir=follow,xino=off,metacopy=off", lower);
+    } else if (!handles_convert(top)) {
+        return report("convert the file handles of another kernel on", disk);
     } else {
-        snprintf(text, sizeof text, "lowerdir=%s,upperdir=disk/upper,workdir=disk/work,redirect_dir=on,index=on,xino=on,metacopy=off",
+        snprintf(text, sizeof text, "lowerdir=%s,upperdir=disk/upper,workdir=disk/work,redirect_dir=on,index=on,xino=off,metacopy=off",
                  lower + 1);
     }
     return (mount("overlay", target, "overlay", flags, text) == 0 && chdir("/") == 0) || report("mount the overlay of", disk);

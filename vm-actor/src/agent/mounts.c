@@ -59,18 +59,21 @@ static int list_mounts_below_tmp(char **found) {
     return count;
 }
 
-/* Mounts a tmpfs with a copy of the covered directory. If that fails, /tmp stays as it was: the image's files must not vanish. */
-static bool cover_tmp(int covered) {
-    if (mount("tmpfs", "/tmp", "tmpfs", MS_NOSUID | MS_NODEV, "mode=1777") < 0) {
-        dprintf(2, "stardust-agent: cannot mount tmpfs at /tmp: %s\n", strerror(errno));
+/*
+ * Mounts a tmpfs with a copy of the directory `covered`, which is at `path`. If that fails, the directory stays as it was: the
+ * image's files must not vanish.
+ */
+static bool cover(const char *path, int covered, const char *options) {
+    if (mount("tmpfs", path, "tmpfs", MS_NOSUID | MS_NODEV, options) < 0) {
+        dprintf(2, "stardust-agent: cannot mount tmpfs at %s: %s\n", path, strerror(errno));
         return false;
     }
-    int memory = open("/tmp", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int memory = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
     bool copied = copy_up(covered, memory);
     if (!copied) {
-        dprintf(2, "stardust-agent: /tmp stays read-only, because its files cannot be copied to memory: %s."
-                   " Give the VM more memory, or use --tmpfs /tmp for an empty one\n", strerror(errno));
-        umount2("/tmp", MNT_DETACH);
+        dprintf(2, "stardust-agent: %s stays on the root disk, because its files cannot be copied to memory: %s."
+                   " Give the VM more memory, or use --tmpfs %s for an empty one\n", path, strerror(errno), path);
+        umount2(path, MNT_DETACH);
     }
     close(memory);
     return copied;
@@ -84,7 +87,7 @@ void mounts_tmp_in_memory(void) {
     }
     int count = list_mounts_below_tmp(volumes);
     int covered = open("/tmp", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    bool in_memory = cover_tmp(covered);
+    bool in_memory = cover("/tmp", covered, "mode=1777");
     for (int i = 0; i < count; i++) {
         char from[PATH_MAX];
         snprintf(from, sizeof from, "/proc/self/fd/%d/%s", covered, volumes[i] + 5);
@@ -101,13 +104,26 @@ void mounts_run(void) {
     mount_at("tmpfs", "/run", MS_NOSUID | MS_NODEV, "mode=0755");
 }
 
+/* Images prepare directories such as /run/mysqld for their user, or open /run itself to that user. */
+static void run_in_memory(void) {
+    struct stat image;
+    char options[64];
+    mkdir("/run", 0755);
+    int covered = open("/run", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (covered >= 0 && fstat(covered, &image) == 0) {
+        snprintf(options, sizeof options, "mode=%o,uid=%u,gid=%u", image.st_mode & 07777, image.st_uid, image.st_gid);
+        cover("/run", covered, options);
+    }
+    close(covered);
+}
+
 void mounts_of_system(void) {
     struct statvfs root;
     owns_system = true;
     mount_at("devpts", "/dev/pts", MS_NOSUID | MS_NOEXEC, "gid=5,mode=0620,ptmxmode=0666");
     mount_at("tmpfs", "/dev/shm", MS_NOSUID | MS_NODEV, "mode=1777");
     mount_at("mqueue", "/dev/mqueue", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
-    mounts_run();
+    run_in_memory();
     mount_at("cgroup2", "/sys/fs/cgroup", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
     if (statvfs("/", &root) == 0 && (root.f_flag & ST_RDONLY) != 0) {
         mounts_tmp_in_memory();
@@ -120,7 +136,7 @@ void mounts_of_system(void) {
 
 void mounts_of_container(void) {
     owns_system = true;
-    mounts_run();
+    run_in_memory();
 }
 
 void mounts_end(void) {

@@ -4,7 +4,7 @@
 
 /* Mounts /dev, /proc and /sys. */
 void mounts_begin(void);
-/* Mounts a tmpfs at /run. */
+/* Mounts an empty tmpfs at /run, as another init expects it. */
 void mounts_run(void);
 /* Mounts the other standard file systems. For PID 1, after the root is mounted. */
 void mounts_of_system(void);

@@ -3,6 +3,7 @@
 #include "process.h"
 
 #include "container.h"
+#include "defaults.h"
 #include "persistent/persistent.h"
 #include "poll.h"
 #include "sharing/sharing.h"
@@ -15,6 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -176,6 +178,7 @@ static void become(const struct plan *plan, int in, int out, int errors, int tol
     if (dup2(in, 0) < 0 || dup2(out, 1) < 0 || dup2(errors, 2) < 0) {
         goto failed;
     }
+    defaults_of_command();
     if (!user_become(&plan->user)) {
         goto failed;
     }
@@ -219,6 +222,11 @@ static void ends_close(int fds[3]) {
     }
 }
 
+/*
+ * Opening /dev/stdout checks the permissions of the pipe or terminal behind it. A pipe is open to all users, because the
+ * command may change its user. It has no path but /proc/PID/fd, which the kernel protects. A terminal has a path, so it is
+ * given to the command's user, as after a login.
+ */
 static bool ends_make(const struct plan *plan, struct ends *ends) {
     for (int i = 0; i < 3; i++) {
         ends->ours[i] = -1;
@@ -234,13 +242,14 @@ static bool ends_make(const struct plan *plan, struct ends *ends) {
         fcntl(childs, F_SETFD, FD_CLOEXEC);
         ends->ours[0] = ends->ours[1] = ours;
         ends->childs[0] = ends->childs[1] = ends->childs[2] = childs;
-        return true;
+        return plan->user.uid == getuid() || fchown(childs, plan->user.uid, (gid_t)-1) == 0;
     }
     for (int i = 0; i < 3; i++) {
         int pair[2];
         if (i == 0 && !plan->with_input) {
             ends->childs[0] = open("/dev/null", O_RDONLY | O_CLOEXEC);
         } else if (pipe2(pair, O_CLOEXEC) == 0) {
+            fchmod(pair[0], 0666);
             ends->childs[i] = pair[i == 0 ? 0 : 1];
             ends->ours[i] = pair[i == 0 ? 1 : 0];
         }

@@ -7,10 +7,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <unistd.h>
 
 enum { MODES = 07777 };
@@ -80,12 +82,18 @@ static void times_of(const struct frame *entry, struct timespec times[2]) {
     };
 }
 
+/* A file of an overlay has the device number of its layer, which differs from that of its directory. */
+static bool is_in_overlay(const char *path) {
+    struct statfs system;
+    return statfs(path, &system) == 0 && system.f_type == OVERLAYFS_SUPER_MAGIC;
+}
+
 /* Devices, files in /sys and mount points cannot be replaced, so they are written in place. */
 static bool is_written_in_place(const char *path, const char *folder) {
     struct stat there;
     struct stat around;
     return lstat(path, &there) == 0 && !S_ISLNK(there.st_mode) && !S_ISDIR(there.st_mode) && stat(folder, &around) == 0
-        && (!S_ISREG(there.st_mode) || there.st_dev != around.st_dev);
+        && (!S_ISREG(there.st_mode) || (there.st_dev != around.st_dev && !(is_in_overlay(path) && is_in_overlay(folder))));
 }
 
 static bool file_begin(const char *path) {

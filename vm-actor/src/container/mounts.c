@@ -1,6 +1,8 @@
 /* Mounts a container's file systems. All are id-mapped, so the owners on disk are the same as a VM would write. */
 #include "shim.h"
 
+#include "../agent/handles.h"
+
 #include <linux/capability.h>
 #include <sched.h>
 #include <sys/ioctl.h>
@@ -95,12 +97,13 @@ static void mount_disk(const struct container *container, struct disk *disk, con
 
 /* The options are those of a VM's root, which 'commit' and 'snapshot diff' rely on. */
 static void mount_overlay(const int *loops, int count) {
-    char options[1024] = "redirect_dir=on,index=on,xino=on,metacopy=off,upperdir=disk/upper,workdir=disk/work,lowerdir";
+    char options[1024] = "redirect_dir=on,index=on,xino=off,metacopy=off,upperdir=disk/upper,workdir=disk/work,lowerdir";
     for (int i = 0; i < count; i++) {
         attach(mount_device("erofs", loops[i], true, "a layer"), text("%d", i), true, "a layer");
         close(loops[i]);
         strcat(options, text("%c%d", i == 0 ? '=' : ':', i));
     }
+    must(handles_convert("0") ? 0 : -1, "convert the file handles that another kernel left on the root disk");
     must(mount("overlay", new_directory(SKELETON "/image"), "overlay", MS_NODEV, options), "mount the overlay of the layers");
 }
 

@@ -3,6 +3,7 @@
 set -euo pipefail
 name=$1
 out=$(realpath -m "$2")
+here=$(dirname "$(realpath "$0")")
 work=$(mktemp -d)
 trap 'rm -rf --one-file-system "$work"' EXIT
 chmod 755 "$work"
@@ -62,7 +63,70 @@ program() {
   echo 'int printf(const char *, ...), getuid(void); int main(void) { printf("a program of user %d\n", getuid()); }' >program.c
 }
 
+# A server's packages and a shell, unpacked without their install scripts. The entry script is in entry/.
+server_tree() { # user, packages
+  local user=$1 packages
+  shift
+  # The servers run without Perl, locales and PostgreSQL's JIT compiler, which would double the size.
+  mapfile -t packages < <(apt-get -s -o Dir::State::status=/dev/null --no-install-recommends install \
+    bash dash coreutils findutils grep sed gosu "$@" | awk '/^Inst/ && $2 !~ /perl|llvm|libz3|locales|l10n/ { print $2 }')
+  mkdir -p root/{etc,root,run,tmp,var,usr/local/bin}
+  unpack root "${packages[@]}"
+  rm -rf root/usr/share/{doc,locale,man} root/var/run
+  chmod 700 root/root
+  chmod 1777 root/tmp
+  ln -s /run root/var/run
+  printf '%s\n' 'root:x:0:0::/root:/bin/sh' "$user:x:999:999::/nonexistent:/bin/sh" >root/etc/passwd
+  printf '%s\n' 'root:x:0:' "$user:x:999:" >root/etc/group
+  cp "$here/entry/$name.sh" root/usr/local/bin/entry.sh
+}
+
+server() { # more fields of the configuration, more variables
+  container "$out" '{"Entrypoint":["entry.sh"],"Env":["PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"'"${2:+,$2}],$1}" root
+}
+
 case "$name" in
+  nginx)
+    server_tree www-data nginx
+    mkdir -p root/var/{lib,log}/nginx root/var/www/html
+    ln -s ../sites-available/default root/etc/nginx/sites-enabled/
+    sed -i '/listen \[::\]/d' root/etc/nginx/sites-available/default
+    sed -i 's|^error_log.*|error_log /var/log/nginx/error.log notice;|' root/etc/nginx/nginx.conf
+    ln -s /dev/stdout root/var/log/nginx/access.log
+    ln -s /dev/stderr root/var/log/nginx/error.log
+    server '"Cmd":["nginx","-g","daemon off;"],"StopSignal":"SIGQUIT","ExposedPorts":{"80/tcp":{}}'
+    ;;
+  postgres)
+    server_tree postgres postgresql
+    ln -srf root/usr/lib/postgresql/*/bin/* root/usr/local/bin/
+    install -d -o 999 -g 999 -m 3777 root/run/postgresql root/var/lib/postgresql/data
+    server '"Cmd":["postgres","-h","*"],"StopSignal":"SIGINT","Volumes":{"/var/lib/postgresql/data":{}}' \
+      '"PGDATA=/var/lib/postgresql/data"'
+    ;;
+  mariadb)
+    server_tree mysql mariadb-server-core mariadb-client-core
+    install -d -o 999 -g 999 root/run/mysqld root/var/lib/mysql root/var/log/mysql
+    ln -s /dev/stderr root/var/log/mysql/error.log
+    printf '%s\n' '[mariadbd]' skip-name-resolve pid-file=/run/mysqld/mysqld.pid log-error=/var/log/mysql/error.log >root/etc/my.cnf
+    server '"Cmd":["mariadbd"],"Volumes":{"/var/lib/mysql":{}}'
+    ;;
+  redis)
+    server_tree redis redis-server
+    install -d -o 999 -g 999 root/data
+    server '"Cmd":["redis-server","--protected-mode","no","--logfile","/dev/stdout"],"WorkingDir":"/data","Volumes":{"/data":{}}'
+    ;;
+  kernel-*) # The package with the cloud kernel of a Debian release, from the mirror that this host uses.
+    # shellcheck disable=SC2016 # apt expands it.
+    mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror ${name#kernel-} main" >sources.list
+    mkdir -p lists/partial
+    apt=(-o "Dir::Etc::SourceList=$work/sources.list" -o Dir::Etc::SourceParts=- -o "Dir::State::Lists=$work/lists"
+      -o Dir::State::status=/dev/null -o "Dir::Cache::pkgcache=$work/index" -o Dir::Cache::srcpkgcache=
+      -o Acquire::Languages=none -o APT::Sandbox::User=root)
+    apt-get -qq "${apt[@]}" update
+    apt-get -qq "${apt[@]}" download "$(apt-cache "${apt[@]}" depends linux-image-cloud-amd64 | sed -n 's/.*Depends: \(linux-image\)/\1/p')"
+    mv ./*.deb "$out"
+    ;;
   scratch) # One static program: no /etc, /tmp, /proc or /dev.
     program
     mkdir root

@@ -87,10 +87,18 @@ public final class ContainerArchive {
         return file;
     }
 
-    /** Returns the layer with busybox. */
-    static byte[] layer(MoreFiles more) throws IOException {
+    /** Returns a layer with only these files. */
+    static byte[] tar(MoreFiles files) throws IOException {
         ByteArrayOutputStream layer = new ByteArrayOutputStream();
         try (TarArchiveOutputStream tar = new TarArchiveOutputStream(layer)) {
+            files.addTo(tar);
+        }
+        return layer.toByteArray();
+    }
+
+    /** Returns the layer with busybox. */
+    static byte[] layer(MoreFiles more) throws IOException {
+        return tar(tar -> {
             for (String folder : FOLDERS.split(" ")) {
                 TarArchiveEntry entry = new TarArchiveEntry(folder);
                 entry.setMode(folder.equals("tmp/") ? 041777 : 040755);
@@ -107,8 +115,7 @@ public final class ContainerArchive {
             put(tar, "etc/passwd", TEXT, text("root:x:0:0::/root:/bin/sh\nann:x:1000:1000::/srv:/bin/sh\n"));
             put(tar, "etc/group", TEXT, text("root:x:0:\nann:x:1000:\n"));
             more.addTo(tar);
-        }
-        return layer.toByteArray();
+        });
     }
 
     private static byte[] text(String text) {

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.everyday.Expected;
 import dev.stardust.chaos.everyday.Row;
@@ -17,12 +18,16 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Runs real containers on one node. */
 @Timeout(600)
@@ -110,6 +115,65 @@ class ContainersTest {
         ContainerHosts.awaitExit(processes);
         assertEquals("saved\n", user.out(RUN + "--rm --net none -v kept:/data:ro box cat /data/file"));
         hosts.awaitReleased("site");
+    }
+
+    @Test
+    void imageWithTheHabitsOfOfficialImagesWorks(@TempDir Path folder) throws Exception {
+        String hard = External.run(60, List.of("sh", "-c", "ulimit -H -n")).strip();
+        long openFiles = Math.min(1 << 20, Long.parseLong(hard));
+        OrdinaryImage.assertWorks(user, folder, "--runtime container", openFiles, () -> {});
+    }
+
+    @Test
+    void hardLinksSurviveAChangeOfTheHostsKernel(@TempDir Path folder) throws Exception {
+        user.out("image import " + HardLinks.image(folder));
+        try {
+            user.out(RUN + "-d --net none --name " + HardLinks.NAME + " " + HardLinks.NAME);
+            HardLinks.changeOnFirstKernel(user);
+            restartWithHandlesOfAnotherKernel(folder, 2);
+            HardLinks.assertKeptOnSecondKernel(user);
+            restartWithHandlesOfAnotherKernel(folder, 3);
+            HardLinks.assertKeptOnFirstKernelAgain(user);
+        } finally {
+            removeContainers();
+            user.type("image rm " + HardLinks.NAME);
+        }
+    }
+
+    /** A test cannot change the host's kernel, so it rewrites the root disk through the shim's mount. */
+    private static void restartWithHandlesOfAnotherKernel(Path folder, int changedFiles) throws Exception {
+        String tool = folder.resolve("set-origin").toString();
+        External.run(120, List.of("gcc", "-o", tool, "src/test/c/set-origin.c"));
+        long shim = hosts.processes("node-1", HardLinks.NAME).get(0).pid();
+        Path disk = Path.of("/proc/" + shim + "/root/run/disk");
+        List<Path> index;
+        try (Stream<Path> entries = Files.list(disk.resolve("work/index"))) {
+            index = entries.filter(Files::isRegularFile).toList();
+        }
+        assertEquals(changedFiles, index.size(), index::toString);
+        for (Path entry : index) {
+            String other = otherHandle(entry.getFileName().toString());
+            External.run(60, List.of(tool, entry.toString(), other));
+            Files.move(entry, entry.resolveSibling(other));
+        }
+        String upper = disk.resolve("upper").toString();
+        External.run(60, List.of(tool, upper, otherHandle(External.run(60, List.of(tool, upper)))));
+        user.out("restart " + HardLinks.NAME);
+    }
+
+    /** Converts between the handles of Linux 6.1 (type 1, 29 bytes) and 6.12 (type 0x81, 33 bytes), in hex. */
+    private static String otherHandle(String handle) {
+        String uuid = handle.substring(10, 42);
+        return handle.startsWith("00fb1d0001")
+                ? "00fb210081" + uuid + "00000000" + handle.substring(42)
+                : "00fb1d0001" + uuid + handle.substring(50);
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    @Tag("soak")
+    void serverServesAndStopsCleanly(Server server) throws Exception {
+        server.assertServesAndStopsCleanly(user, "--runtime container");
     }
 
     @Test

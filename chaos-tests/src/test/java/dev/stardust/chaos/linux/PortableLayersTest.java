@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.chaos.Operator;
 import dev.stardust.ops.demo.LocalCluster;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -62,7 +63,7 @@ class PortableLayersTest {
     }
 
     /** Returns a tar. {@code A=B} is a hard link, and any other file contains its own path. */
-    private static byte[] layer(String... entries) throws IOException {
+    static byte[] layer(String... entries) throws IOException {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         try (TarArchiveOutputStream tar = new TarArchiveOutputStream(bytes)) {
             for (String path : entries) {
@@ -104,6 +105,16 @@ class PortableLayersTest {
 
     private static void assertContains(String text, String part) {
         assertTrue(text.contains(part), text);
+    }
+
+    @Test
+    void imageWithTheHabitsOfOfficialImagesWorks() throws Exception {
+        OrdinaryImage.assertWorks(
+                new Operator(pair.nodes(), pair.first()),
+                folder,
+                "--hypervisor " + PortableNodes.HYPERVISOR,
+                1 << 20,
+                () -> pair.shell(OrdinaryImage.NAME, "old-stat && test $(cat /proc/sys/fs/file-max) -ge $(ulimit -n)"));
     }
 
     @Test

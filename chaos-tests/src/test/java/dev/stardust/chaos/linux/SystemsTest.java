@@ -4,13 +4,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
-import dev.stardust.chaos.External;
-import dev.stardust.chunk.manifest.Sha256;
-import dev.stardust.ops.build.BuildCache;
 import dev.stardust.ops.demo.LocalCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -28,9 +24,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Timeout(1800)
 @ExtendWith(PortableNodes.Pair.class)
 class SystemsTest {
-    private static final Path MAKER = Path.of("src/test/systems/make.sh");
-    private static final int MAKE_S = 1200;
-
     /** With norandmaps, since QEMU translates a program anew for each address that it is loaded at. */
     private static final String SYSTEM = "name: system\nvms: [{name: system, image: of-%s, memory: 512MiB, hypervisor: "
             + PortableNodes.HYPERVISOR + "," + " args: norandmaps, networks: [{type: nat}], disks: [%s]}]";
@@ -51,15 +44,7 @@ class SystemsTest {
         if (pair.images().contains("of-" + name)) {
             return;
         }
-        String recipe = Sha256.of(Files.readString(MAKER)).substring(0, 8);
-        Path file = Files.createDirectories(BuildCache.folder().resolve("systems-" + recipe))
-                .resolve(name);
-        if (!Files.exists(file)) {
-            Path unfinished = file.resolveSibling(name + ".new");
-            Files.deleteIfExists(unfinished);
-            External.run(MAKE_S, List.of(MAKER.toString(), name, unfinished.toString()));
-            Files.move(unfinished, file);
-        }
+        Path file = BuiltImages.file(name);
         pair.cli()
                 .runLong("image", "import", boot, "--name", "of-" + name, file.toString())
                 .ok();

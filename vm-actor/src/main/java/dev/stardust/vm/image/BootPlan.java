@@ -70,7 +70,8 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
             Workload workload = new Workload(
                     own ? config.command() : request.command(),
                     config.variables(),
-                    config.folder(),
+                    // Docker starts in the root directory, and images name their programs relative to it.
+                    config.folder() == null ? "/" : config.folder(),
                     config.user(),
                     Map.of(),
                     false,

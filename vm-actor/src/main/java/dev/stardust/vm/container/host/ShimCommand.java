@@ -24,6 +24,8 @@ final class ShimCommand {
             "--settings=no",
             "--private-network",
             "--private-users-ownership=off",
+            // systemd-nspawn lowers this to the node's hard limit if it may not raise that.
+            "--rlimit=RLIMIT_NOFILE=1048576",
             "--console=pipe",
             "--resolv-conf=off",
             "--timezone=off",
