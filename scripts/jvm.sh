@@ -90,12 +90,18 @@ dump_static_archive() { # class list, class path, output file
 }
 
 run_cli() { # class path, command-line arguments
-  local jars=$1
+  local jars=$1 argument
   shift
   case "$* " in
     "up "* | "doctor "* | "image "* | "volume "* | "files "* | "pack "* | "bundle "* | "snapshot export "* | "snapshot import "* | \
       "push "* | "pull "* | "load "* | *.smolmachine[\ ?]*)
       cli_flags+=("${bulk_flags[@]}" "${native_flags[@]}")
+      ;;
+    "run "*)
+      # An image that was published in a directory is verified before it is uploaded to a remote node.
+      for argument; do
+        if [[ $argument == */* && -d ${argument%/*}/manifests ]]; then cli_flags+=("${native_flags[@]}"); fi
+      done
       ;;
   esac
   exec "$java" "${cli_flags[@]}" -Xshare:auto -Xlog:cds=off -Xlog:cds+dynamic=off \
