@@ -39,7 +39,7 @@ class WatchingTest {
             try {
                 cli.run("volume", "create", "before").ok();
                 LocalCluster.await("the first event is printed", LIMIT_MS, () -> text(output)
-                        .contains(" before"));
+                        .contains("create a volume"));
                 LocalCluster.killNode(first);
                 nodes.start(first);
                 nodes.awaitState(first, "member", LIMIT_MS);
@@ -48,8 +48,10 @@ class WatchingTest {
                         LIMIT_MS,
                         () -> nodes.client(first).get("/cluster").path("alive").asInt() == 2);
                 cli.run("volume", "create", "after").ok();
-                LocalCluster.await("the last event is printed", LIMIT_MS, () -> text(output)
-                        .contains(" after"));
+                LocalCluster.await(
+                        "the last event is printed",
+                        LIMIT_MS,
+                        () -> text(output).split("create a volume", -1).length > 2);
             } finally {
                 events.destroyForcibly().waitFor();
             }
