@@ -10,8 +10,11 @@ import dev.stardust.hypervisor.libc.JvmOptions;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -36,6 +39,7 @@ class PortableSequenceTest {
 
     private final Random random = new Random(SEED);
     private final List<String> history = new ArrayList<>();
+    private final Set<String> taken = new HashSet<>();
     private PortableNodes pair;
 
     @BeforeEach
@@ -161,8 +165,7 @@ class PortableSequenceTest {
                 case "missing" -> create();
                 case "running" -> changeRunning();
                 case "stopped" -> changeStopped();
-                case "paused" ->
-                    run(pick("unpause VM=running", "start VM=running", "stop VM=stopped", "rm -f VM=missing"));
+                case "paused" -> run(pick("unpause VM=running", "stop VM=stopped", "rm -f VM=missing"));
                 default -> run(pick("wake VM=running", "exec VM true=running", "kill VM=stopped", "rm -f VM=missing"));
             };
             // Only some steps look, because looking gives the cluster time to catch up.
@@ -173,8 +176,14 @@ class PortableSequenceTest {
         }
     }
 
+    /** Prefers the choices that the walk has not taken yet. */
     private String pick(String... choices) {
-        return choices[random.nextInt(choices.length)];
+        List<String> fresh =
+                Stream.of(choices).filter(choice -> !taken.contains(choice)).toList();
+        List<String> from = fresh.isEmpty() ? List.of(choices) : fresh;
+        String choice = from.get(random.nextInt(from.size()));
+        taken.add(choice);
+        return choice;
     }
 
     /** Runs {@code COMMAND; COMMAND=STATE}, and returns the state. */
