@@ -4,8 +4,8 @@
 
 #include <stdbool.h>
 
-/* The inherited descriptors: the socket that the host connects to, a connection to the shim, and the cgroup's OOM counter. */
-enum { CONTAINER_LISTENER = 3, CONTAINER_SETUP = 4, CONTAINER_MEMORY_EVENTS = 5 };
+/* The inherited descriptors: the socket that the host connects to, and a connection to the shim. */
+enum { CONTAINER_LISTENER = 3, CONTAINER_SETUP = 4 };
 
 /* Whether the kernel, and with it the clock, the caches and most of /proc, belongs to the host. */
 bool in_container(void);

@@ -12,16 +12,26 @@
 
 static unsigned long known;
 
+/* A container's /proc/vmstat is that of the host, but its cgroup namespace starts at its own cgroup. */
+static int open_counters(void) {
+    const int flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK;
+    if (!in_container()) {
+        return open("/proc/vmstat", flags);
+    }
+    int fd = open("/sys/fs/cgroup/memory.events", flags);
+    return fd >= 0 ? fd : open("/sys/fs/cgroup/memory/memory.oom_control", flags);
+}
+
 /* /proc/vmstat and the files of both cgroup versions have the same line. The kernel counts before it sends the signal. */
 static unsigned long kills(void) {
     static const char name[] = "\noom_kill ";
     char text[16 << 10];
     size_t length = 0;
-    int fd = in_container() ? CONTAINER_MEMORY_EVENTS : open("/proc/vmstat", O_RDONLY | O_CLOEXEC);
-    for (ssize_t n; (n = pread(fd, text + length, sizeof text - 1 - length, (off_t)length)) > 0;) {
+    int fd = open_counters();
+    for (ssize_t n; (n = read(fd, text + length, sizeof text - 1 - length)) > 0;) {
         length += (size_t)n;
     }
-    if (fd >= 0 && !in_container()) {
+    if (fd >= 0) {
         close(fd);
     }
     text[length] = 0;

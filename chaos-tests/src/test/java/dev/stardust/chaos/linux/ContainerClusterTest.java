@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -86,6 +87,29 @@ class ContainerClusterTest {
             user.out("run --runtime container --rm --net none box true");
         } finally {
             LocalCluster.deleteTree(directory);
+        }
+    }
+
+    @Test
+    void vmDoesNotMigrateToAHostThatUsesItsPort() throws Exception {
+        try (ContainerHosts hosts = new ContainerHosts()) {
+            Operator user = hosts.add().add().start();
+            user.out("run -d --name web -m 32MiB --host node-1 -p 8099:80");
+            UnaryOperator<List<String>> onTarget = user.nodes().member("node-2").wrap();
+            Process program = new ProcessBuilder(onTarget.apply(List.of("busybox", "httpd", "-f", "-p", "8099")))
+                    .directory(hosts.files().toFile())
+                    .start();
+            try {
+                LocalCluster.await("the program listens", Operator.LIMIT_MS, () -> External.run(
+                                60, onTarget.apply(List.of("ss", "-ltn")))
+                        .contains(":8099"));
+                String error = user.type("migrate web --to node-2").err();
+                assertTrue(error.contains("port 8099"), error);
+                assertEquals("node-1", user.of("web", "host"));
+            } finally {
+                External.kill(program);
+            }
+            user.out("migrate web --to node-2");
         }
     }
 

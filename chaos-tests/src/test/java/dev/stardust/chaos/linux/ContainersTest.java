@@ -1,6 +1,7 @@
 package dev.stardust.chaos.linux;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -91,12 +92,22 @@ class ContainersTest {
                 user.shell(
                         "small",
                         "for mib in 10 100; do busybox dd if=/dev/zero of=/dev/null bs=${mib}M count=1; echo $?; done"));
+        user.out("kill small");
+        user.await("/vms/small", "exitCode", "137");
+        assertFalse(user.out("logs small").contains("out of memory"), "the command was not the OOM killer's victim");
+
+        Cli.Answer greedy = user.type(
+                RUN + "--name greedy -m 64MiB --net none box busybox dd if=/dev/zero of=/dev/null bs=100M count=1");
+        assertEquals(137, greedy.code(), greedy::toString);
+        assertTrue(greedy.err().contains("out of memory"), greedy::toString);
     }
 
     @Test
     void containerIsIsolatedAndHasItsPortAndVolume() throws Exception {
         user.out(RUN + "-d --name site -m 64MiB --read-only -p 8080:80 -v kept:/data box busybox httpd -f -h /etc");
         awaitPage(user.at().address());
+        int api = user.at().portBase();
+        assertRefused("cannot publish port " + api, user.type(RUN + "-d -p " + api + ":80 box sleep 999"));
         assertEquals(
                 System.getProperty("os.version") + "\nshifted\neth0\nlo\n",
                 user.shell(

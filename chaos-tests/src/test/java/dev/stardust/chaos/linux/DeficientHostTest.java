@@ -1,6 +1,7 @@
 package dev.stardust.chaos.linux;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -12,8 +13,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -52,7 +55,7 @@ class DeficientHostTest {
             nodes.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1), command -> Stream.concat(
                             Stream.of("env", "PATH=" + path), command.stream())
                     .toList());
-            List<String> leftovers = List.of("run/aeron");
+            List<String> leftovers = List.of("run/aeron", "vms/ghost", "volumes/.gone-old");
             for (String leftover : leftovers) {
                 plantUndeletable(nodes.member("node-1").data().resolve(leftover));
             }
@@ -81,5 +84,40 @@ class DeficientHostTest {
                     rows.stream().noneMatch(row -> row.matches("(?!firewall)\\w+ warning not checked.*")),
                     rows::toString);
         }
+    }
+
+    @Test
+    @Tag("soak")
+    void sleepingVmKeepsItsMemoryWhileItsNodeLacksItsHypervisor() throws Exception {
+        Path without = ContainerRequirements.pathWithout("qemu-system-x86_64", directory.resolve("bin"));
+        AtomicReference<String> path = new AtomicReference<>(System.getenv("PATH"));
+        try (LocalCluster nodes = new LocalCluster(directory, List.of("--hypervisor", "qemu"))) {
+            nodes.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1), command -> Stream.concat(
+                            Stream.of("env", "PATH=" + path.get()), command.stream())
+                    .toList());
+            nodes.form(Operator.LIMIT_MS);
+            Operator user = new Operator(nodes, nodes.member("node-1"));
+            user.out("run -d --name z -m 32MiB");
+            user.out("sleep z");
+
+            path.set(without.toString());
+            restart(user);
+            String error = user.type("wake z").err();
+            assertTrue(error.contains("started on QEMU") && error.contains("memory is kept"), error);
+            assertFalse(error.contains("kill"), error);
+            assertEquals("qemu/tcg", user.of("z", "hypervisor"));
+
+            path.set(System.getenv("PATH"));
+            restart(user);
+            user.out("wake z");
+            assertEquals("running", user.of("z", "state"));
+        }
+    }
+
+    private static void restart(Operator user) throws IOException {
+        LocalCluster.killHost(user.at());
+        user.nodes().start(user.at());
+        user.nodes().awaitState(user.at(), "member", Operator.LIMIT_MS);
+        user.await("/vms/z", "state", "sleeping");
     }
 }

@@ -22,6 +22,9 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.Rules;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -61,6 +64,18 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
     @Override
     public Optional<Map<String, VolumeEntry>> volumes() {
         return catalog.confirmed().toCompletableFuture().join().map(Picture::volumes);
+    }
+
+    @Override
+    public boolean arrivesFromAnotherMachine(VmRecord vm) throws IOException {
+        Picture now = catalog.now();
+        Optional<HostEntry> source =
+                now.find(Kind.PLACEMENTS, vm.name()).flatMap(place -> now.find(Kind.HOSTS, place.host()));
+        if (source.isEmpty()) {
+            return false;
+        }
+        InetAddress address = InetAddress.getByName(source.get().address().host());
+        return !address.isLoopbackAddress() && NetworkInterface.getByInetAddress(address) == null;
     }
 
     @Override

@@ -5,6 +5,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.worker.Workers;
+import java.io.IOException;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -57,6 +58,11 @@ public interface Care {
     /** Returns the cluster's volumes as the leader confirms them, or empty without a leader. Blocks. */
     default Optional<Map<String, VolumeEntry>> volumes() {
         return Optional.empty();
+    }
+
+    /** Returns whether a VM migrates here from another machine, so that its source holds none of this host's ports. May block. */
+    default boolean arrivesFromAnotherMachine(VmRecord vm) throws IOException {
+        return false;
     }
 
     /** Returns whether all hosts can run VMs that have headroom for hotplug. */

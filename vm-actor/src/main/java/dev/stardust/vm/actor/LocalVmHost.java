@@ -14,6 +14,7 @@ import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.network.HostNetwork;
 import dev.stardust.vm.persistence.PersistentMemories;
 import dev.stardust.vm.sleep.Hibernation;
+import dev.stardust.vm.sleep.SleepImage;
 import dev.stardust.vm.sleep.SleepPorts;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.start.BlockingTasks;
@@ -22,6 +23,7 @@ import dev.stardust.vm.start.DiskGrowth;
 import dev.stardust.vm.start.FreePorts;
 import dev.stardust.vm.start.HostDisks;
 import dev.stardust.vm.start.HypervisorChoice;
+import dev.stardust.vm.start.HypervisorHistory;
 import dev.stardust.vm.start.LazyMemoryLoader;
 import dev.stardust.vm.start.MachineRequests;
 import dev.stardust.vm.start.MachineStarter;
@@ -33,6 +35,7 @@ import dev.stardust.vm.start.VmNetworks;
 import dev.stardust.vm.start.WorkerMove;
 import dev.stardust.vm.volume.VolumeReplicator;
 import dev.stardust.vm.worker.FileTree;
+import dev.stardust.vm.worker.Leftovers;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
@@ -69,6 +72,8 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     private final SavedMemories memories;
     private final HostDisks disks;
     private final VmNetworks networks;
+    private final Path data;
+    private final HypervisorHistory history;
     private final HypervisorChoice hypervisors;
     private final SavedBoots boots;
     private final Workers workers;
@@ -142,7 +147,9 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         this.memories = new SavedMemories(DataLayout.bases(data), chunks, lazy);
         this.disks = disks;
         this.networks = new VmNetworks(network);
-        this.hypervisors = hypervisors.choice();
+        this.data = data;
+        this.history = new HypervisorHistory(data, hypervisors.choice());
+        this.hypervisors = history.choice();
         this.boots = boots;
         this.workers = workers;
         this.blocking = new BlockingTasks(blocking);
@@ -212,6 +219,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
             Files.createDirectories(folder(record.name()));
             if (record.state().rests()) {
                 hibernation.discard(record.name());
+                history.forget(record.name());
             }
             records.save(record);
             boolean sleeps =
@@ -248,6 +256,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                 .thenCompose(known -> care.newerSpec(record))
                 .thenCompose(newer -> blocking.get(() -> {
                     VmRecord next = newer.isPresent() ? changed(record, newer.get()) : record;
+                    history.starting(next.spec());
                     next = next.withSpec(
                             requests.windows().assign(BootHardware.assign(next.spec(), care.allowsHotplug())));
                     next = care.overcommits() ? next.withSpec(BootHardware.elastic(next.spec())) : next;
@@ -343,7 +352,13 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
 
     @Override
     public CompletionStage<RemoteMachine> incoming(VmRecord record, String tag) {
-        return start(record, StartSource.incoming(record.spec(), tag));
+        return blocking.run(() -> {
+                    if (!record.spec().hostPorts().isEmpty() && care.arrivesFromAnotherMachine(record)) {
+                        FreePorts.requireForMigration(
+                                record.spec(), hypervisors.choose(record.spec()), this::runningVms);
+                    }
+                })
+                .thenCompose(free -> start(record, StartSource.incoming(record.spec(), tag)));
     }
 
     @Override
@@ -382,6 +397,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                 .map(service -> service.warning(vm))
                 .filter(text -> !text.isEmpty())
                 .or(() -> Optional.of(requests.containers().warning(vm)).filter(text -> !text.isEmpty()))
+                .or(() -> Optional.of(history.warning(vm)).filter(text -> !text.isEmpty()))
                 .orElseGet(() -> networks.warning(vm));
     }
 
@@ -437,6 +453,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         persistent.ifPresent(service -> service.forget(vm));
         requests.forget(vm);
         boots.gone(vm);
+        history.forget(vm);
         records.delete(vm);
         memories.release(folder(vm));
         FileTree.delete(folder(vm));
@@ -466,7 +483,9 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         for (String vm : known) {
             if (!records.has(vm) && !running.contains(vm) && !Files.isSymbolicLink(folder(vm))) {
                 LOG.info("removing leftover files of VM {}", vm);
-                forget(vm);
+                Leftovers leftovers = new Leftovers(data);
+                leftovers.delete(DataLayout.records(data).resolve(vm));
+                leftovers.delete(folder(vm), files -> forget(vm));
             }
         }
     }
@@ -477,6 +496,9 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
      * @param running the names of those VMs
      */
     public void resume(Set<String> running) throws IOException {
+        Set<String> guests = new TreeSet<>(running);
+        guests.addAll(SleepImage.sleeping(data));
+        history.load(guests);
         new VmAdoption(this, records, workers, hotplug()).resume(running);
     }
 

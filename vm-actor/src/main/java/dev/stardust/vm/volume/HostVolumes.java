@@ -22,6 +22,7 @@ import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.worker.DiskFiles;
 import dev.stardust.vm.worker.FileTree;
+import dev.stardust.vm.worker.Leftovers;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -437,14 +438,20 @@ public final class HostVolumes {
         if (!Files.isDirectory(folder)) {
             return;
         }
+        Leftovers leftovers = new Leftovers(folder.getParent());
         try (DirectoryStream<Path> replaced = Files.newDirectoryStream(folder, REPLACED + "*")) {
             for (Path each : replaced) {
-                finishReplace(each.getFileName().toString().substring(REPLACED.length()));
+                String volume = each.getFileName().toString().substring(REPLACED.length());
+                if (Files.exists(folder.resolve(volume))) {
+                    leftovers.delete(each, files -> discard(files, volume));
+                } else {
+                    finishReplace(volume);
+                }
             }
         }
         try (DirectoryStream<Path> left = Files.newDirectoryStream(folder, "{" + NEW + "," + GONE + "}*")) {
             for (Path each : left) {
-                FileTree.delete(each);
+                leftovers.delete(each);
             }
         }
         ids.markUnlisted(folder, names());

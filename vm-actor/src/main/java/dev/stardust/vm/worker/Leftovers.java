@@ -1,7 +1,6 @@
-package dev.stardust.vm.layout;
+package dev.stardust.vm.worker;
 
 import dev.stardust.hypervisor.libc.OwnerOnly;
-import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,4 +1,4 @@
-package dev.stardust.vm.layout;
+package dev.stardust.vm.worker;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
