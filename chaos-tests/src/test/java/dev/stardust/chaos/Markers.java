@@ -16,6 +16,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.regex.Pattern;
 
 /** Creates secrets, and searches files for them. */
 public final class Markers {
@@ -23,7 +24,9 @@ public final class Markers {
     private static final int WINDOW_BYTES = 1 << 20;
 
     private final Path directory;
-    private final Map<String, String> needles = new TreeMap<>();
+
+    /** Literal patterns search with Boyer-Moore, which is several times faster than {@link String#contains} under C1. */
+    private final Map<String, Pattern> needles = new TreeMap<>();
 
     public Markers(Path directory) {
         this.directory = directory;
@@ -33,12 +36,12 @@ public final class Markers {
     public Path file(String name) throws IOException {
         byte[] bytes = new byte[WINDOW_BYTES];
         new SecureRandom().nextBytes(bytes);
-        needles.put(name, new String(bytes, bytes.length / 2 + 100, NEEDLE_BYTES, StandardCharsets.ISO_8859_1));
+        text(name, new String(bytes, bytes.length / 2 + 100, NEEDLE_BYTES, StandardCharsets.ISO_8859_1));
         return Files.write(directory.resolve(name), bytes);
     }
 
     public String text(String name, String text) {
-        needles.put(name, text);
+        needles.put(name, Pattern.compile(text, Pattern.LITERAL));
         return text;
     }
 
@@ -77,7 +80,7 @@ public final class Markers {
                 window.buffer().get(0, bytes);
                 String content = new String(bytes, StandardCharsets.ISO_8859_1);
                 needles.keySet().stream()
-                        .filter(name -> content.contains(needles.get(name)))
+                        .filter(name -> needles.get(name).matcher(content).find())
                         .forEach(found);
             }
         }
