@@ -98,12 +98,18 @@ test_beside() {
   if [ "$vmm_place" = lab ]; then
     # Each module costs a lab, and the last two have only long tests of the VMM.
     timed "the VMM in lab machines" mvn -f "$root/pom.xml" "${maven[@]}" \
-      -pl "hypervisor-native,vm-actor${soak:+,migration,ops}" -am test || status=1
+      -pl "hypervisor-native,vm-actor${soak:+,migration,ops}" -am -Dtest="$(vmm_tests)" \
+      -Dsurefire.failIfNoSpecifiedTests=false test || status=1
   fi
   maven+=(-Dvmm.tests.none=true)
   timed "Linux on the VMM" test_part linux || status=1
   test_linux_guests_once || status=1
   return "$status"
+}
+
+# Prints the classes with the tag kvm. Loading all other classes to read their tags is slow in a lab.
+vmm_tests() {
+  grep -rlF --include='*Test.java' '@Tag("kvm")' "$root"/*/src/test/java | sed 's|.*/src/test/java/||; s|\.java$||; s|/|.|g' | paste -sd, -
 }
 
 # Runs the tests with Linux guests in the lane that gets here first.

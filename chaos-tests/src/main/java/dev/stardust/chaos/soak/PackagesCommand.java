@@ -42,7 +42,7 @@ final class PackagesCommand implements Callable<Integer> {
         static final Tree BARE_DEBIAN_13 = new Tree("trixie", false, List.of("ca-certificates", "git"));
     }
 
-    private enum Part {
+    enum Part {
         DEB(Tree.DEBIAN_12, "container.sh", "deb"),
         TAR(Tree.DEBIAN_12, "container.sh", "tar"),
         GIT(Tree.DEBIAN_12, "container.sh", null),

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.TreeSet;
 import java.util.stream.Stream;
@@ -71,7 +72,8 @@ final class SoakParts {
         parts.addAll(kvmParts());
         Version.RELEASED.forEach(
                 commit -> parts.add(SoakPart.of("upgrade-" + commit, "soak upgrade --only " + commit)));
-        Stream.of("deb", "tar", "git")
+        Stream.of(PackagesCommand.Part.values())
+                .map(part -> part.name().toLowerCase(Locale.ROOT))
                 .forEach(source -> parts.add(SoakPart.of("packages-" + source, "soak packages --only " + source)));
         return parts;
     }
