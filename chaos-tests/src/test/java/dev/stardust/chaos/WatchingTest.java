@@ -57,7 +57,11 @@ class WatchingTest {
             }
             assertEquals(requests(cli.run("events", "-n", "1000").ok().out()), requests(text(output)));
 
-            cluster.run("web", nodes.member("node-2"), 32, "");
+            cluster.run(
+                    "web",
+                    nodes.member("node-2"),
+                    32,
+                    "fill_mib=4 ws_mib=2 rate_mibs=1 disk_kibs=64 disk_ws_mib=1 hb_ms=250");
             Path vms = first.vmFolder("web").getParent();
             LocalCluster.deleteTree(vms);
             Files.createFile(vms);
