@@ -21,8 +21,8 @@ import org.slf4j.LoggerFactory;
  * Listens on the published ports of guests on the NAT bridge. A NAT rule would silently take a port from a program of
  * the host, so the kernel forwards only ports that this class holds.
  *
- * <p>Loopback traffic is relayed in user space. The kernel forwards loopback traffic only with {@code route_localnet}. That setting would expose the host's
- * loopback services to guests whenever the firewall rules are flushed.
+ * <p>Loopback traffic is relayed in user space, because the kernel forwards it only with {@code route_localnet}. That
+ * setting would expose the host's loopback services to guests whenever the firewall rules are flushed.
  */
 final class HostPorts implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HostPorts.class);

@@ -14,8 +14,8 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /**
- * Checks that the published ports of a VM are free before the VM starts. A VM that QEMU restores and
- * a VM that migrates get their ports only after they have resumed, so without this check the VM would run without them.
+ * Checks that the published ports of a VM are free before the VM starts. A VM that QEMU restores or that migrates gets
+ * its ports only after it has resumed, so without this check it would run without them.
  *
  * <p>Internal: not part of the supported API.
  */
