@@ -188,6 +188,7 @@ missing_packages() { # purpose
       command -v skopeo >/dev/null || wanted+=(skopeo)
       command -v nginx >/dev/null || [ -x /usr/sbin/nginx ] || wanted+=(nginx-light)
       command -v tcpdump >/dev/null || wanted+=(tcpdump)
+      command -v git >/dev/null || wanted+=(git)
       ;;
   esac
   case "$1" in
