@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -80,10 +81,16 @@ final class LifecycleCommands {
                 // The cluster removes the VM too, but its name would stay taken for a few seconds.
                 client.tree(Vms.REMOVE, null, "", vm);
             } catch (CliException e) {
-                if (e.exitCode() != CliException.NOT_FOUND && VmExit.exists(client, vm)) {
+                if (e.exitCode() != CliException.NOT_FOUND && exists(client, vm)) {
                     throw e;
                 }
             }
+        }
+
+        /** An attached {@code run --rm} also removes the VM, and may do so first. */
+        private static boolean exists(ApiClient client, String vm) {
+            return Stream.of(client.ask(Vms.LIST, null))
+                    .anyMatch(one -> one.name().equals(vm));
         }
 
         final void stop(ApiClient client, String vm, JsonNode there) {

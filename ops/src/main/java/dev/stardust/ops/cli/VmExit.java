@@ -4,7 +4,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.resource.Vms;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.stream.Stream;
 
 /** Completes the exit of a VM's main command, so that the user's next command finds the VM stopped or removed. */
 final class VmExit {
@@ -43,7 +42,7 @@ final class VmExit {
         return state.equals("stopping") || (state.equals("running") && !vm.has("restart"));
     }
 
-    /** Removes a stopped VM that has --rm. The cluster does so too, but its name would stay taken for some seconds. */
+    /** Frees the name of a stopped VM that has --rm at once. If that fails, the cluster removes the VM later. */
     static void removeIfAutomatic(ApiClient client, String vm, JsonNode shown) {
         if (!shown.path("remove").asBoolean()) {
             return;
@@ -51,14 +50,8 @@ final class VmExit {
         try {
             client.tree(Vms.REMOVE, null, "", vm);
         } catch (CliException e) {
-            if (e.exitCode() != CliException.NOT_FOUND && exists(client, vm)) {
-                throw e;
-            }
+            // The caller has succeeded. The VM may be gone already, or the cluster may have no quorum.
+            return;
         }
-    }
-
-    /** An attached {@code run --rm} also removes the VM, and may do so first. */
-    static boolean exists(ApiClient client, String vm) {
-        return Stream.of(client.ask(Vms.LIST, null)).anyMatch(one -> one.name().equals(vm));
     }
 }

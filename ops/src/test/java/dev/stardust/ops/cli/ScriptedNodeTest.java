@@ -92,6 +92,16 @@ class ScriptedNodeTest {
     }
 
     @Test
+    void waitReportsTheExitCodeAlthoughTheVmCannotBeRemovedYet() throws IOException {
+        CliRun run = run(
+                "wait web",
+                "200 {'name': 'web', 'state': 'stopped', 'exitCode': 7, 'remove': true}",
+                "412 {'code': 'REFUSED', 'message': 'no quorum'}");
+        assertEquals(new CliRun(0, "7\n", ""), run);
+        assertEquals(2, requests.size());
+    }
+
+    @Test
     void aMissingBusyboxComesWithTheCommandsThatCreateIt() throws IOException {
         CliRun run =
                 run("run busybox", "200 {'reference': 'docker.io/library/busybox:latest', 'told': false, 'hint': ''}");

@@ -20,7 +20,6 @@ final class TransitionGate {
     static final Duration LIMIT = Duration.ofSeconds(18);
 
     private final Map<String, HostActor.HostedVm> vms;
-
     private final Consumer<HostActor.Command> deliverLater;
     private final LongSupplier clockNs;
     private final IdentityHashMap<HostActor.Command, Long> waitingSinceNs = new IdentityHashMap<>();
@@ -28,9 +27,7 @@ final class TransitionGate {
     /** @param deliverLater delivers a request again after {@link #RECHECK} */
     TransitionGate(
             Map<String, HostActor.HostedVm> vms, Consumer<HostActor.Command> deliverLater, LongSupplier clockNs) {
-
         this.vms = vms;
-
         this.deliverLater = deliverLater;
         this.clockNs = clockNs;
     }
