@@ -8,7 +8,7 @@ library() { # output, sources
   mkdir -p "$(dirname "$1")"
   ${CC:-gcc} -O2 -s -shared -fPIC -pthread -U_FORTIFY_SOURCE -Wall -Wextra -Werror -o "$@"
 }
-library "$1/qemu/preload.so" qemu/preload.c qemu/tcg.c memory/arrive.c memory/window.c
+library "$1/qemu/preload.so" qemu/*.c memory/arrive.c memory/window.c
 library "$1/worker/libarrive.so" memory/arrive.c memory/window.c
 shim=$1/container/stardust-shim
 if [ ! -e "$shim" ] || [ -n "$(find container agent/handles.? -type f -newer "$shim")" ]; then

@@ -65,7 +65,7 @@ everyday() { # runtime
   stardust volume create "data-$1"
   "${run[@]}" -d --name web -v "data-$1:/data" -p 127.0.0.1:8080:80 box sh -c 'trap "exit 4" TERM; echo started; httpd -f -h /www & wait'
   eventually is page busybox wget -qO- http://127.0.0.1:8080/
-  is web stardust ps --format '{{.Names}}'
+  is web stardust ps --filter status=running --format '{{.Names}}'
   prints started stardust logs web
   echo typed | stardust exec -i web tee /data/typed /dev/mark
   stardust cp manifest.json web:/www/
