@@ -100,6 +100,7 @@ class ContainersTest {
                 RUN + "--name greedy -m 64MiB --net none box busybox dd if=/dev/zero of=/dev/null bs=100M count=1");
         assertEquals(137, greedy.code(), greedy::toString);
         assertTrue(greedy.err().contains("out of memory"), greedy::toString);
+        user.await("/vms/greedy", "reason", "out of memory");
     }
 
     @Test

@@ -279,7 +279,9 @@ final class AgentSupervisor {
     }
 
     List<Step> exited(ExitStatus status) {
-        return reportExit("the command exited with code " + status.code(), status.code(), 0);
+        String cause =
+                status.outOfMemory() ? ": it was killed for running out of memory. Raise the limit with --memory" : "";
+        return reportExit("the command exited with code " + status.code() + cause, status.code(), 0);
     }
 
     /** The agent sent an unexpected response. Reconnecting may help. */
