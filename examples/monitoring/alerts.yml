@@ -172,6 +172,17 @@ groups:
           summary: "A snapshot that {{ $labels.instance }} coordinated has failed"
           description: "Find the reason with 'stardust events', or in the node's log for a scheduled snapshot."
 
+      - alert: StardustBackupTooOld
+        expr: |
+          max by (job) (stardust_backup_age_seconds) > 2 * max by (job) (stardust_backup_interval_seconds > 0)
+          or max by (job) (stardust_backup_age_seconds) > 2 * 86400 and max by (job) (stardust_backup_interval_seconds) == 0
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.job }} has had no complete backup for {{ $value | humanizeDuration }}"
+          description: "Find the reason with 'stardust cluster backups schedule' or 'stardust events'."
+
       - alert: StardustApiErrors
         expr: |
           sum by (job, instance) (rate(stardust_api_requests_total{status=~"5.."}[5m]))

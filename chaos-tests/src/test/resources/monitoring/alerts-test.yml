@@ -263,6 +263,30 @@ tests:
         exp_samples: [{labels: '{instance="a",outcome="failure",severity="warning"}', value: 1}]
       - {eval_time: 70m, expr: *SnapshotFailed}
 
+  - name: StardustBackupTooOld
+    interval: 1m
+    input_series:
+      - series: stardust_backup_age_seconds{job="hourly",instance="a"}
+        values: 7000x9 7300x39 60x39
+      - series: stardust_backup_interval_seconds{job="hourly",instance="a"}
+        values: 3600x89
+      - series: stardust_backup_age_seconds{job="manual",instance="a"}
+        values: 170000x9 180000x39 60x39
+      - series: stardust_backup_interval_seconds{job="manual",instance="a"}
+        values: 0x89
+      - series: stardust_backup_age_seconds{job="weekly",instance="a"}
+        values: 600000x89
+      - series: stardust_backup_interval_seconds{job="weekly",instance="a"}
+        values: 604800x89
+    promql_expr_test:
+      - {eval_time: 24m, expr: &BackupTooOld 'ALERTS{alertname="StardustBackupTooOld",alertstate="firing"}'}
+      - eval_time: 25m
+        expr: sum without (alertname, alertstate) (ALERTS{alertname="StardustBackupTooOld",alertstate="firing"})
+        exp_samples:
+          - {labels: '{job="hourly",severity="critical"}', value: 1}
+          - {labels: '{job="manual",severity="critical"}', value: 1}
+      - {eval_time: 70m, expr: *BackupTooOld}
+
   - name: StardustApiErrors
     interval: 1m
     input_series:

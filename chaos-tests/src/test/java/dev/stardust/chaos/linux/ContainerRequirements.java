@@ -13,7 +13,7 @@ import java.util.stream.Stream;
  * Decides whether this host can run a container test. It asks the host and never the product, so that a product that
  * wrongly refuses containers fails the tests.
  */
-final class ContainerRequirements {
+public final class ContainerRequirements {
     /** Prints the first requirement that the host lacks. */
     private static final String PROBE =
             """
@@ -35,7 +35,7 @@ final class ContainerRequirements {
 
     private ContainerRequirements() {}
 
-    static void assumeContainers() {
+    public static void assumeContainers() {
         String missing = External.run(60, List.of("sh", "-c", PROBE)).strip();
         assumeTrue(missing.isEmpty(), "not run here: containers need " + missing);
     }

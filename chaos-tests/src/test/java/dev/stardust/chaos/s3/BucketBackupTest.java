@@ -6,11 +6,16 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
+import dev.stardust.chaos.linux.ContainerRequirements;
+import dev.stardust.chaos.linux.DaxImage;
 import dev.stardust.chaos.s3.FaultProxy.Fault;
 import dev.stardust.ops.demo.LocalCluster;
+import java.io.RandomAccessFile;
+import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -52,7 +57,18 @@ class BucketBackupTest {
             String disk = directory.resolve("data.ext4").toString();
             External.run(60, List.of("/sbin/mke2fs", "-q", "-t", "ext4", "-d", files.toString(), disk, "16M"));
             old.out("volume import data " + disk);
+            for (String vm : List.of("kill", "pause", "sleep")) {
+                old.startReader(vm, "kept");
+                old.assertReads(vm, "kept", 2);
+                old.out(vm + " " + vm);
+            }
+            old.startReader("replaced", "kept");
+            old.out("kill replaced");
             old.out("cluster backup --to " + url);
+            assertEquals(List.of("stopped", "paused", "sleeping"), old.states("kill", "pause", "sleep"));
+            old.out("unpause pause");
+            old.out("wake sleep");
+            old.out("pause pause");
             // The VM's boot set is recorded once, which may happen between any two backups.
             String repeated = old.out("cluster backup --to " + url) + old.out("cluster backup --to " + url);
             assertTrue(repeated.contains(" 0 B uploaded"), repeated);
@@ -68,18 +84,34 @@ class BucketBackupTest {
             old.out("volume export data " + directory.resolve("before"));
         }
         List<Path> objects = BucketCluster.objects(prefix);
+        try (BucketCluster small = new BucketCluster(directory.resolve("small"), 1, List.of("--memory-mib", "16"))) {
+            assertRefused("cannot place web", small.operator.type("cluster restore --dry-run --from " + url));
+        }
         try (BucketCluster fresh = new BucketCluster(directory.resolve("new"), 1)) {
             fresh.operator
                     .type("cluster restore --from " + S3Server.shared().url("empty"))
                     .refused(3, "has no backups");
+            fresh.out("cluster restore --dry-run --from " + url);
+            assertEquals("", fresh.out("image ls -q"));
             fresh.out("cluster restore --yes --from " + url);
-            assertTrue(fresh.out("cluster buckets ls").contains("restoring"));
+            assertEquals(List.of("stopped", "running", "running"), fresh.states("kill", "pause", "sleep"));
             fresh.assertReads("web", "kept", 2);
             assertTrue(fresh.operator.with("plan", DEPLOYMENT).ok().out().contains("same"));
             fresh.operator.type("cluster restore --yes --from " + url).refused(4, "already has");
-            // On a slow host, the background download has already removed the bucket.
-            fresh.operator.type("cluster buckets detach " + url);
+            fresh.out("cluster buckets detach " + url);
             assertEquals("", fresh.out("cluster buckets ls -q"));
+            // The same happens if the download in the background finishes first.
+            fresh.out("cluster buckets detach " + url);
+            fresh.operator
+                    .type("cluster buckets detach " + S3Server.shared().url("empty"))
+                    .refused(3, "does not use");
+            fresh.out("start kill");
+            fresh.operator.type("run -d --name kill --from kill-backup").refused(4, "already exists");
+            fresh.out("run -d --name replaced --from replaced-backup");
+            for (String vm : List.of("kill", "pause", "sleep", "replaced")) {
+                fresh.assertReads(vm, "kept", 2);
+                fresh.out("rm --force " + vm);
+            }
             fresh.startReader("reader", "removed");
             fresh.assertReads("reader", "removed", 4);
             fresh.out("snapshot restore web saved");
@@ -91,10 +123,84 @@ class BucketBackupTest {
             fresh.out("prune");
             assertTrue(BucketCluster.objects(prefix).containsAll(objects));
             assertTrue(BucketCluster.objects(prefix).size() > objects.size(), "chunks in use stay in every bucket");
+            assertDamageIsRepaired(fresh);
+            assertScheduleKeepsTheLatest(fresh);
             fresh.out("volume export data " + directory.resolve("after"));
             assertEquals(-1, Files.mismatch(directory.resolve("before"), directory.resolve("after")));
             assertTrue(Files.readString(directory.resolve("after"), StandardCharsets.ISO_8859_1)
                     .contains(prefix));
+        }
+    }
+
+    /** Unlike {@link Cli.Answer#refused}, accepts warnings before the error. */
+    private static void assertRefused(String reason, Cli.Answer answer) {
+        assertEquals(6, answer.code(), answer::toString);
+        assertTrue(answer.err().substring(answer.err().indexOf("stardust: ")).contains(reason), answer::toString);
+    }
+
+    private void assertDamageIsRepaired(BucketCluster cluster) throws Exception {
+        String backUp = "cluster backup --to " + S3Server.shared().url(prefix + "-damaged");
+        cluster.out(backUp);
+        Path largest = BucketCluster.objects(prefix + "-damaged").stream()
+                .max(Comparator.comparingLong(object -> object.toFile().length()))
+                .orElseThrow();
+        try (RandomAccessFile pack = new RandomAccessFile(largest.toFile(), "rw")) {
+            pack.seek(1 << 20);
+            pack.writeLong(0);
+            assertTrue(cluster.operator.type(backUp + " --verify").ok().err().contains("damaged packs"));
+            pack.setLength(2 << 20);
+            assertTrue(cluster.operator.type(backUp).ok().err().contains("damaged packs"));
+        }
+        Cli.Answer repaired = cluster.operator.type(backUp + " --verify").ok();
+        assertTrue(repaired.out().contains("verified") && repaired.err().isEmpty(), repaired::toString);
+    }
+
+    private void assertScheduleKeepsTheLatest(BucketCluster cluster) throws Exception {
+        String url = S3Server.shared().url(prefix + "-damaged");
+        List<String> manual =
+                cluster.out("cluster backups ls -q " + url).lines().toList();
+        cluster.out("cluster backups schedule --every 1s --keep-last 1 " + url);
+        cluster.operator.await("/events", "", "has expired");
+        cluster.operator.type("cluster buckets detach " + url).refused(4, "schedule --off");
+        cluster.out("cluster backups schedule --every 1d --keep-last 1 " + url);
+        BucketCluster.await(
+                "one scheduled backup is left",
+                () -> cluster.operator
+                                .get("/cluster/backups?url=" + URLEncoder.encode(url, StandardCharsets.UTF_8))
+                                .size()
+                        == manual.size() + 1);
+        assertTrue(cluster.out("cluster backups ls -q " + url).lines().toList().containsAll(manual));
+        assertEquals(86_400, cluster.metric("backup_interval_seconds"));
+        assertTrue(cluster.out("cluster backups schedule --off").startsWith("schedule  off"));
+        assertTrue(cluster.metric("backup_age_seconds") >= 0);
+        cluster.out("cluster buckets detach " + url);
+        assertEquals(Double.NaN, cluster.metric("backup_age_seconds"), "the backup in the other bucket was removed");
+    }
+
+    @Test
+    void aRestoreFailsUntilTheHostHasTheSecret() throws Exception {
+        ContainerRequirements.assumeContainers();
+        String url = S3Server.shared().url(prefix);
+        Path secret = Files.writeString(directory.resolve("secret"), "hush");
+        try (BucketCluster cluster = new BucketCluster(directory.resolve("one"), 1)) {
+            cluster.out("image import --name app " + DaxImage.write(directory, 1));
+            cluster.out(
+                    "run -d --name db --runtime container --net none -m 32MiB --secret k=" + secret + " app sleep 999");
+            cluster.operator.shell("db", "echo unflushed >/file");
+            cluster.out("pause db");
+            cluster.out("cluster backup --to " + url);
+            assertEquals(List.of("paused"), cluster.states("db"));
+            cluster.out("rm --force db");
+            cluster.out("image rm app");
+            Files.delete(secret);
+            for (String option : List.of("--dry-run", "--yes")) {
+                assertRefused(
+                        "cannot read secret k", cluster.operator.type("cluster restore " + option + " --from " + url));
+            }
+            Files.writeString(secret, "hush");
+            cluster.out("cluster restore --yes --from " + url);
+            assertEquals("unflushed\nhush", cluster.operator.shell("db", "cat /file /run/secrets/k"));
+            cluster.out("rm --force db");
         }
     }
 
@@ -145,6 +251,9 @@ class BucketBackupTest {
                 old.startReader("idle", "cold");
                 old.out("kill idle");
                 old.out("run --name once -v notes:/notes busybox touch /notes/kept");
+                old.out("run --name shares -v notes:/notes busybox true");
+                old.out("run -d --name writer -v notes:/notes busybox sleep 9999");
+                old.operator.shell("writer", "echo asleep >/notes/file");
                 old.operator.with("deploy", file).ok();
                 proxy.inject(request -> request.matches("PUT .*/backups/.*") ? Fault.STALL : Fault.NONE);
                 old.nodes.client(old.operator.at()).post("/cluster/backups", Map.of("url", url));
@@ -156,8 +265,11 @@ class BucketBackupTest {
                 proxy.inject(Fault.NONE);
                 assertEquals("", old.out("cluster backups ls -q " + url));
                 old.operator.shell("db", "echo volume >/data/file; echo disk >/file");
+                old.out("sleep writer");
                 long uploaded = proxy.uploadedBytes();
                 old.out("cluster backup --to " + url);
+                assertEquals(List.of("sleeping"), old.states("writer"));
+                assertEquals("asleep\n", old.operator.shell("writer", "cat /notes/file"));
                 assertTrue(proxy.uploadedBytes() - uploaded < 1 << 20);
             }
             try (BucketCluster fresh = new BucketCluster(directory.resolve("new"), 2)) {
@@ -174,10 +286,14 @@ class BucketBackupTest {
                         "volume\ndisk\n", fresh.operator.shell("db", "cat /data/file /file; touch /data/new; sync"));
                 assertTrue(fresh.operator.with("plan", file).ok().out().contains("same"));
                 assertEquals(
-                        List.of("idle-backup", "once-backup"),
+                        List.of("idle-backup", "once-backup", "shares-backup"),
                         fresh.out("snapshot ls -q").lines().sorted().toList());
                 fresh.out("run --name idle --host new-1 --from idle-backup");
                 fresh.assertReads("idle", "cold", 8);
+                assertEquals(List.of("stopped", "stopped"), fresh.states("once", "shares"));
+                fresh.out("start writer");
+                assertEquals("asleep\n", fresh.operator.shell("writer", "cat /notes/file"));
+                fresh.out("rm --force writer");
                 fresh.out("run -d --name once --from once-backup");
                 assertEquals("data\nnotes\n", fresh.out("volume ls -q"));
             }
@@ -196,6 +312,7 @@ class BucketBackupTest {
             old.out("run -d --name app --host old-1 --memory 160MiB --persistent-memory 16MiB busybox sleep 9999");
             old.operator.shell("app", "echo warm >/run/persistent/region; sync");
             old.out("cluster export-key " + recovery);
+            old.out("pause app");
             old.out("cluster backup --to " + url);
         }
         try (BucketCluster keyless = new BucketCluster(directory.resolve("keyless"), 1)) {

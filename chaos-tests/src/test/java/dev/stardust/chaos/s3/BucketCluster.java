@@ -8,7 +8,10 @@ import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.File;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.RandomAccessFile;
+import java.net.URI;
+import java.net.URLConnection;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,12 +36,21 @@ final class BucketCluster implements AutoCloseable {
     final List<String> settings = new ArrayList<>();
 
     BucketCluster(Path directory, int hosts, String... variables) throws IOException {
+        this(new LocalCluster(Files.createDirectories(directory)), hosts, variables);
+    }
+
+    /** Starts nodes with these options in place of the usual ones. */
+    BucketCluster(Path directory, int hosts, List<String> options) throws IOException {
+        this(new LocalCluster(Files.createDirectories(directory), options), hosts);
+    }
+
+    private BucketCluster(LocalCluster nodes, int hosts, String... variables) throws IOException {
+        this.nodes = nodes;
         Collections.addAll(settings, variables);
-        nodes = new LocalCluster(Files.createDirectories(directory));
         int ports = LocalCluster.freePortBase(hosts);
         for (int i = 0; i < hosts; i++) {
             Member member = nodes.add(
-                    directory.getFileName() + "-" + (i + 1), "127.0.0.1", ports + 10 * i, command -> Stream.of(
+                    nodes.folder().getFileName() + "-" + (i + 1), "127.0.0.1", ports + 10 * i, command -> Stream.of(
                                     List.of("env"), settings, command)
                             .flatMap(List::stream)
                             .toList());
@@ -95,6 +107,28 @@ final class BucketCluster implements AutoCloseable {
     void startReader(String vm, String image) throws Exception {
         out("run --name " + vm + " --memory 32MiB --host " + operator.at().name() + " --image " + image + " --args "
                 + GUEST);
+    }
+
+    List<String> states(String... vms) {
+        return Stream.of(vms).map(vm -> operator.of(vm, "state")).toList();
+    }
+
+    /** Returns a metric without labels, named without "stardust_". */
+    double metric(String name) throws IOException {
+        URLConnection request = URI.create("http://127.0.0.1:" + operator.at().portBase() + "/metrics")
+                .toURL()
+                .openConnection();
+        request.setRequestProperty(
+                "Authorization",
+                "Bearer " + operator.get("/cluster/metrics-token").path("token").asText());
+        try (InputStream in = request.getInputStream()) {
+            return new String(in.readAllBytes(), StandardCharsets.UTF_8)
+                    .lines()
+                    .filter(line -> line.startsWith("stardust_" + name + " "))
+                    .mapToDouble(line -> Double.parseDouble(line.split(" ")[1]))
+                    .findFirst()
+                    .orElseThrow();
+        }
     }
 
     Optional<String> diskHash(String vm) {

@@ -103,9 +103,10 @@ public final class BucketState implements CollectionFence, BackupDigests {
         set(LATEST_BACKUPS + repository.name(), backup);
     }
 
-    /** Returns the name of the latest complete backup in any repository. */
+    /** Returns the name of the latest complete backup in any repository that the cluster uses. */
     public Optional<String> latestBackup() {
-        return registry.now().under(LATEST_BACKUPS).stream()
+        return entries().stream()
+                .flatMap(entry -> registry.now().get(LATEST_BACKUPS + entry.name()).stream())
                 .map(BucketState::text)
                 .max(String::compareTo);
     }

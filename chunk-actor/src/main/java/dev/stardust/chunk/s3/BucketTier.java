@@ -76,6 +76,7 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
     private final Map<String, String> downloadProblems = new ConcurrentHashMap<>();
     private final Map<BucketEntry, Long> unchangedSinceNs = new HashMap<>();
     private final Object downloadLock = new Object();
+    private final Object backupLock = new Object();
 
     /** Both are null on a host without an L4. */
     private final BucketEntry tier;
@@ -128,6 +129,11 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
 
     public BucketState state() {
         return state;
+    }
+
+    /** Backups on one node run one at a time, so that they do not upload the same chunks. */
+    public Object backupLock() {
+        return backupLock;
     }
 
     public Bucket bucket(String url) {

@@ -19,7 +19,7 @@ import picocli.CommandLine.Parameters;
 
 /** The {@code stardust cluster} subcommands for backups in buckets, and for the buckets that the cluster uses. */
 final class BucketCommands {
-    private static final String URL_HELP = "Bucket and prefix: s3://BUCKET/PREFIX. Append ?endpoint=URL or"
+    static final String URL_HELP = "Bucket and prefix: s3://BUCKET/PREFIX. Append ?endpoint=URL or"
             + " ?region=REGION (default: $AWS_ENDPOINT_URL, $AWS_REGION).";
 
     private BucketCommands() {}
@@ -37,28 +37,37 @@ final class BucketCommands {
         return "url=" + ApiClient.escape(completeUrl(url));
     }
 
-    static void backUp(ApiClient client, String url, boolean partial) {
+    static void backUp(ApiClient client, String url, boolean partial, boolean verify) {
+        if (verify) {
+            requireCurrentNode(client);
+        }
         Buckets.BackupResult done = Interruption.noting(
                 "the backup continues in the background: see 'stardust job ls'",
                 () -> Jobs.run(
                         client,
                         Buckets.BACKUP,
-                        new Buckets.BackupRequest(completeUrl(url), partial),
+                        new Buckets.BackupRequest(completeUrl(url), partial, verify),
                         "backing up",
                         soFar -> {}));
         warn(done.warnings());
         CliContext.current()
                 .out()
                 .println("backup " + done.name() + ": " + Units.bytes(done.bytes()) + " of data, "
-                        + Units.bytes(done.uploadedBytes()) + " uploaded");
+                        + Units.bytes(done.uploadedBytes()) + " uploaded" + (verify ? ", verified" : ""));
     }
 
-    /** Prints the content of a backup, and returns its name. */
-    static String previewRestore(ApiClient client, String url, String backup, boolean allowUnencrypted) {
+    /** An older node would ignore a request to verify. It also lacks the schedule, so asking for that fails. */
+    private static void requireCurrentNode(ApiClient client) {
+        client.ask(Buckets.SCHEDULE, null);
+    }
+
+    /** Prints the content of a backup. A dry run also checks its data, and fails if the restore would. */
+    static Buckets.RestoreResult previewRestore(
+            ApiClient client, String url, String backup, boolean allowUnencrypted, boolean dryRun) {
         Buckets.RestoreResult plan = Jobs.result(
                 client,
                 Buckets.RESTORE,
-                new Buckets.RestoreRequest(completeUrl(url), backup, false, false, allowUnencrypted),
+                new Buckets.RestoreRequest(completeUrl(url), backup, false, false, allowUnencrypted, dryRun),
                 "");
         PrintStream out = CliContext.current().out();
         out.println("backup " + plan.name() + " of cluster " + plan.cluster());
@@ -66,21 +75,32 @@ final class BucketCommands {
                 .map(count -> count.getKey() + ": " + count.getValue())
                 .collect(Collectors.joining(", ")));
         warn(plan.warnings());
+        if (dryRun && !plan.problems().isEmpty()) {
+            throw new CliException(
+                    CliException.REFUSED,
+                    "the backup cannot be restored completely. Fix these problems first:\n"
+                            + plan.problems().stream().map(Printable::of).collect(Collectors.joining("\n")));
+        }
+        warn(plan.problems());
         if (plan.counts().getOrDefault("vms", 0) > 0) {
             out.println("the VMs will start; MAKE SURE THAT THEIR OLD HOSTS ARE POWERED OFF, or they may run twice");
         }
-        return plan.name();
+        return plan;
     }
 
-    static void restore(ApiClient client, String url, String backup, boolean waits, boolean allowUnencrypted) {
-        Interruption.noting(
+    static void restore(
+            ApiClient client, String url, Buckets.RestoreResult plan, boolean waits, boolean allowUnencrypted) {
+        Buckets.RestoreResult done = Interruption.noting(
                 "the restore continues in the background: see 'stardust job ls'",
                 () -> Jobs.run(
                         client,
                         Buckets.RESTORE,
-                        new Buckets.RestoreRequest(completeUrl(url), backup, true, waits, allowUnencrypted),
+                        new Buckets.RestoreRequest(completeUrl(url), plan.name(), true, waits, allowUnencrypted),
                         "downloading",
                         soFar -> {}));
+        warn(done.warnings().stream()
+                .filter(line -> !plan.warnings().contains(line))
+                .toList());
         CliContext.current()
                 .out()
                 .println(
@@ -89,16 +109,16 @@ final class BucketCommands {
                                 : "restored; the remaining data is downloaded in the background: see 'stardust cluster buckets ls'");
     }
 
-    private static void warn(List<String> warnings) {
+    static void warn(List<String> warnings) {
         warnings.forEach(line -> CliContext.current().err().println("warning: " + Printable.of(line)));
     }
 
     @Command(
             name = "backups",
             mixinStandardHelpOptions = true,
-            description = "List and remove the backups in a bucket.",
+            description = "List, remove and schedule the backups in a bucket.",
             footer = "stardust cluster backups ls s3://acme/prod",
-            subcommands = {ListBackups.class, RemoveBackups.class})
+            subcommands = {ListBackups.class, RemoveBackups.class, BackupScheduleCommand.class})
     static final class BackupGroup {}
 
     @Command(

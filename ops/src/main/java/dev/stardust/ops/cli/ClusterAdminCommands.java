@@ -3,6 +3,7 @@ package dev.stardust.ops.cli;
 import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.ops.launch.TokenFile;
+import dev.stardust.ops.resource.Buckets;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
@@ -128,13 +129,19 @@ final class ClusterAdminCommands {
                         "With --to, skip objects that cannot be read, such as the VMs and volumes of a dead host.")
         private boolean partial;
 
+        @Option(
+                names = "--verify",
+                description = "With --to, read all data back from the bucket, and upload damaged chunks again.")
+        private boolean verify;
+
         @Override
         public Integer call() throws IOException {
-            if ((file == null) == (bucket == null) || (file != null && (partial || looksLikeBucket(file)))) {
-                throw new CliException(CliException.USAGE, "pass either FILE or --to s3://BUCKET/PREFIX [--partial]");
+            if ((file == null) == (bucket == null) || (file != null && (partial || verify || looksLikeBucket(file)))) {
+                throw new CliException(
+                        CliException.USAGE, "pass either FILE or --to s3://BUCKET/PREFIX [--partial] [--verify]");
             }
             if (bucket != null) {
-                BucketCommands.backUp(node.client(), bucket, partial);
+                BucketCommands.backUp(node.client(), bucket, partial, verify);
                 return 0;
             }
             CliContext.current().requirePlainJvm();
@@ -242,10 +249,10 @@ final class ClusterAdminCommands {
                 CliContext.current().requirePlainJvm(); // The confirmation reads the terminal.
             }
             ApiClient client = node.client();
-            String name = BucketCommands.previewRestore(client, url, backup, allowUnencrypted);
+            Buckets.RestoreResult plan = BucketCommands.previewRestore(client, url, backup, allowUnencrypted, dryRun);
             if (!dryRun) {
                 confirm();
-                BucketCommands.restore(client, url, name, waits, allowUnencrypted);
+                BucketCommands.restore(client, url, plan, waits, allowUnencrypted);
             }
             return 0;
         }

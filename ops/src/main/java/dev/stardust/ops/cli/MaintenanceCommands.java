@@ -122,6 +122,7 @@ final class MaintenanceCommands {
             TextTable table = new TextTable("HOST", "FREED");
             freed.bytes().forEach((host, bytes) -> table.row(host, Units.bytes(bytes)));
             table.print(out);
+            BucketCommands.warn(freed.warnings());
         }
     }
 

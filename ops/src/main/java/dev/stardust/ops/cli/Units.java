@@ -41,11 +41,12 @@ public final class Units {
 
     /** Parses a duration such as {@code 90s}. {@code option} is named in the error message. */
     static int seconds(String option, String text) {
-        Matcher time = Pattern.compile("([0-9]{1,5})([smh])").matcher(text);
+        Matcher time = Pattern.compile("([0-9]{1,5})([smhd])").matcher(text);
         if (!time.matches()) {
             throw new CliException(
                     CliException.USAGE, option + " must be a duration like 90s, 10m or 1h, not '" + text + "'");
         }
-        return Integer.parseInt(time.group(1)) * Map.of("m", 60, "h", 3600).getOrDefault(time.group(2), 1);
+        long unit = Map.of("m", 60, "h", 3600, "d", 86_400).getOrDefault(time.group(2), 1);
+        return (int) Math.min(Integer.MAX_VALUE, Integer.parseInt(time.group(1)) * unit);
     }
 }

@@ -24,6 +24,7 @@ import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.LogPart;
 import dev.stardust.vm.actor.MemoryRequest;
 import dev.stardust.vm.actor.Reconfigure;
+import dev.stardust.vm.actor.SecretCheck;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VolumeOrder;
 import dev.stardust.vm.dedup.HostUsage;
@@ -56,6 +57,7 @@ final class NodeWireTypes {
                 .register("host.at-copy", 1, GuestRequest.AtCopy.class)
                 .register("host.copy-part", 1, CopyPart.class)
                 .register("host.look-at-devices", 1, GuestRequest.LookAtDevices.class)
+                .register("host.check-secrets", 1, SecretCheck.class)
                 .register("host.devices", 1, DeviceReports.class)
                 .register("host.set-balloon", 1, HostActor.SetBalloon.class)
                 .register("host.memory-request", 1, MemoryRequest.class)

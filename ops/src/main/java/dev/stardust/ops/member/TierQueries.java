@@ -3,6 +3,7 @@ package dev.stardust.ops.member;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.ops.resource.Tiers;
+import java.io.File;
 import java.util.List;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
@@ -23,17 +24,30 @@ public final class TierQueries {
      */
     public record Query(String vm, List<String> volumes, ActorRef<Response> replyTo) implements ClusterMessage {}
 
-    /** Only one of the fields is set. */
-    public record Response(List<Tiers.Tier> tiers, Tiers.VmStorage storage, String error) implements ClusterMessage {}
+    /**
+     * Has the tiers, the storage of a VM or an error.
+     *
+     * @param freeBytes with the tiers, the space that is left for chunks on the host's disks; null from an older node
+     */
+    public record Response(List<Tiers.Tier> tiers, Tiers.VmStorage storage, String error, Long freeBytes)
+            implements ClusterMessage {}
 
     private TierQueries() {}
+
+    private static Response status(List<Tiers.Tier> tiers) {
+        long freeBytes = tiers.stream()
+                .filter(tier -> tier.tier().equals("l2") || tier.tier().equals("l3"))
+                .mapToLong(tier -> new File(tier.location()).getUsableSpace())
+                .sum();
+        return new Response(tiers, null, null, freeBytes);
+    }
 
     static Behavior<Query> create(Member member) {
         return Behaviors.receiveMessage(query -> {
             var unused = member.withFiles(() -> query.vm() == null
-                            ? new Response(member.tiers().status(), null, null)
-                            : new Response(null, member.tiers().locate(query.vm(), query.volumes()), null))
-                    .exceptionally(failure -> new Response(null, null, Causes.text(failure)))
+                            ? status(member.tiers().status())
+                            : new Response(null, member.tiers().locate(query.vm(), query.volumes()), null, null))
+                    .exceptionally(failure -> new Response(null, null, Causes.text(failure), null))
                     .thenAccept(query.replyTo()::tell);
             return Behaviors.same();
         });

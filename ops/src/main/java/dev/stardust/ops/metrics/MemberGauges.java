@@ -1,7 +1,9 @@
 package dev.stardust.ops.metrics;
 
+import dev.stardust.chunk.s3.BackupStore;
 import dev.stardust.chunk.store.StoreStats;
 import dev.stardust.cluster.registry.RaftRegistry;
+import dev.stardust.ops.member.BackupSchedule;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.SingleCount;
 import dev.stardust.ops.resource.Tiers;
@@ -16,6 +18,7 @@ import dev.stardust.vm.memory.MemoryMeter;
 import dev.stardust.vm.memory.VmMemory;
 import java.util.Collection;
 import java.util.EnumSet;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -80,6 +83,25 @@ final class MemberGauges {
                 "cluster_snapshots",
                 "The cluster's VM snapshots.",
                 picture.all(Kind.SNAPSHOTS).size());
+        backups(member, picture, out);
+    }
+
+    private static void backups(Member member, Picture picture, Samples out) {
+        Optional<BackupSchedule> schedule = BackupSchedule.in(picture);
+        // A schedule that never succeeds must raise the alert too.
+        Optional<Long> sinceMs = member.buckets()
+                .state()
+                .latestBackup()
+                .map(name -> BackupStore.timeOf(name).toEpochMilli())
+                .or(() -> schedule.map(BackupSchedule::sinceMs));
+        out.add(
+                "backup_age_seconds",
+                "The age of the latest complete backup in a bucket, or else of the schedule; NaN without either.",
+                sinceMs.map(ms -> (System.currentTimeMillis() - ms) / 1e3).orElse(Double.NaN));
+        out.add(
+                "backup_interval_seconds",
+                "The interval of scheduled backups; 0 without a schedule.",
+                schedule.map(scheduled -> scheduled.settings().everyS()).orElse(0));
     }
 
     static void host(Member member, Samples out) {

@@ -19,6 +19,7 @@ import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Made;
 import dev.stardust.ops.resource.Nodes.Self;
 import dev.stardust.ops.routes.MemberRoutes;
+import dev.stardust.ops.routes.ScheduledBackups;
 import dev.stardust.ops.setup.HostChecks;
 import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.worker.WorkerLauncher;
@@ -47,6 +48,7 @@ final class NodeService implements AutoCloseable {
     private final ClusterRecovery recoveries;
     private final AuthorityInstaller installer;
     private final EncryptionSwitch encryption;
+    private final ScheduledBackups backups;
     private final Routes routes = new Routes();
     private volatile boolean starting;
 
@@ -117,6 +119,7 @@ final class NodeService implements AutoCloseable {
                         }));
         MemberRoutes.addTo(routes, settings, this::member);
         MemberRoutes.witness(routes, session::currentMember);
+        backups = new ScheduledBackups(session::currentMember);
     }
 
     /** Returns the routing table with all API operations. */
@@ -311,6 +314,7 @@ final class NodeService implements AutoCloseable {
 
     @Override
     public void close() {
+        backups.close();
         recoveries.close();
         session.close();
     }

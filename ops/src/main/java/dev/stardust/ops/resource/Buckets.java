@@ -22,6 +22,19 @@ public final class Buckets {
                     Named.class,
                     "Delete one of this cluster's backups from the bucket ?url=URL. Garbage collection frees its data.")
             .withParameter("url", String.class);
+    public static final Operation<Void, Schedule> SCHEDULE =
+            Operation.get("/cluster/backup-schedule", Schedule.class, "Get the backup schedule and its last result.");
+    public static final Operation<ScheduleRequest, Schedule> SET_SCHEDULE = Operation.post(
+                    "/cluster/backup-schedule",
+                    ScheduleRequest.class,
+                    Schedule.class,
+                    "Back up the cluster to a bucket at an interval, and remove old scheduled backups.")
+            .withoutGcHold();
+    public static final Operation<Void, Schedule> REMOVE_SCHEDULE = Operation.delete(
+                    "/cluster/backup-schedule",
+                    Schedule.class,
+                    "Turn scheduled backups off. Existing backups are kept.")
+            .withoutGcHold();
     public static final Operation<RestoreRequest, RestoreResult> RESTORE = Operation.post(
                     "/cluster/restore",
                     RestoreRequest.class,
@@ -41,8 +54,38 @@ public final class Buckets {
 
     private Buckets() {}
 
-    /** With {@code partial}, objects that cannot be read are skipped instead of failing the backup. */
-    public record BackupRequest(@Needed String url, boolean partial) {}
+    /**
+     * A request for a backup.
+     *
+     * @param partial whether objects that cannot be read are skipped instead of failing the backup
+     * @param verify whether all data is read back from the bucket, and uploaded again if it is damaged
+     */
+    public record BackupRequest(@Needed String url, boolean partial, boolean verify) {
+        /** Creates a request that reads nothing back. */
+        public BackupRequest(String url, boolean partial) {
+            this(url, partial, false);
+        }
+    }
+
+    /**
+     * The settings of scheduled backups. {@code partial} and {@code verify} are as in {@link BackupRequest}.
+     *
+     * @param everyS the interval in seconds
+     * @param keepLast the number of latest backups to keep; 0 or missing for 7
+     * @param keepDaily also keeps the latest backup of each of this many days in UTC
+     */
+    public record ScheduleRequest(
+            @Needed String url, @Needed Integer everyS, int keepLast, int keepDaily, boolean partial, boolean verify) {}
+
+    /**
+     * The state of scheduled backups.
+     *
+     * @param settings missing if there is no schedule
+     * @param next when the next backup is due, in ISO 8601; missing if there is no schedule
+     * @param latest the name of the cluster's latest complete backup, scheduled or not; missing if there is none
+     * @param problem why the last scheduled backup failed; empty if it did not
+     */
+    public record Schedule(ScheduleRequest settings, String next, String latest, String problem) {}
 
     /** A finished backup. {@code bytes} is the stored size of all its data. */
     public record BackupResult(String name, long bytes, long uploadedBytes, List<String> warnings) {}
@@ -56,12 +99,39 @@ public final class Buckets {
      * @param backup the backup's name; missing for the latest
      * @param download whether the job lasts until all data is downloaded
      * @param allowUnencrypted whether an encrypted cluster accepts an unencrypted backup, which is not authenticated
+     * @param check whether a preview also checks that the bucket has all data and that the hosts have space for it
      */
     public record RestoreRequest(
-            @Needed String url, String backup, boolean confirmed, boolean download, boolean allowUnencrypted) {}
+            @Needed String url,
+            String backup,
+            boolean confirmed,
+            boolean download,
+            boolean allowUnencrypted,
+            boolean check) {
+        /** Creates a request without the check of the data. */
+        public RestoreRequest(
+                String url, String backup, boolean confirmed, boolean download, boolean allowUnencrypted) {
+            this(url, backup, confirmed, download, allowUnencrypted, false);
+        }
+    }
 
-    /** The result or preview of a restore. {@code counts} has the number of images, volumes and so on. */
-    public record RestoreResult(String name, String cluster, Map<String, Integer> counts, List<String> warnings) {}
+    /**
+     * The result or preview of a restore.
+     *
+     * @param counts the number of images, volumes and so on
+     * @param problems in a preview, why the restore would fail in part; missing from an older node
+     */
+    public record RestoreResult(
+            String name, String cluster, Map<String, Integer> counts, List<String> warnings, List<String> problems) {
+        public RestoreResult {
+            problems = problems == null ? List.of() : problems;
+        }
+
+        /** Creates a result without problems. */
+        public RestoreResult(String name, String cluster, Map<String, Integer> counts, List<String> warnings) {
+            this(name, cluster, counts, warnings, List.of());
+        }
+    }
 
     /**
      * A bucket that the cluster uses.

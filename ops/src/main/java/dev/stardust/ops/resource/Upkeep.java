@@ -126,8 +126,22 @@ public final class Upkeep {
      */
     public record Shift(String name, String from, String to, long bytes, String why, String failure) {}
 
-    /** The bytes that garbage collection freed, by host name or bucket URL. */
-    public record Freed(Map<String, Long> bytes) {}
+    /**
+     * The result of a garbage collection.
+     *
+     * @param bytes the freed bytes, by host name or bucket URL
+     * @param warnings why deleted data still takes space
+     */
+    public record Freed(Map<String, Long> bytes, List<String> warnings) {
+        public Freed {
+            warnings = warnings == null ? List.of() : warnings; // An older node omits them.
+        }
+
+        /** Creates a result without warnings. */
+        public Freed(Map<String, Long> bytes) {
+            this(bytes, List.of());
+        }
+    }
 
     /**
      * A cluster setting and its value.

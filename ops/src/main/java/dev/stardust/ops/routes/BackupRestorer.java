@@ -12,9 +12,10 @@ import dev.stardust.cluster.security.keys.KeyEntries;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Buckets;
 import dev.stardust.scheduler.actor.Deploy;
-import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.scheduler.actor.Leader;
+import dev.stardust.scheduler.actor.Remove;
 import dev.stardust.vm.actor.VolumeOrder;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
@@ -36,11 +37,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Semaphore;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
- * Adds the content of a backup to this cluster, and starts its VMs. Chunks are read from the bucket as they are needed.
+ * Adds the content of a backup to this cluster, and starts the VMs that were running. Chunks are read from the bucket as they are needed.
  * Each step skips the objects that exist, so an interrupted restore can be repeated. Blocks.
  */
 final class BackupRestorer {
@@ -58,6 +61,7 @@ final class BackupRestorer {
     private final BucketEntry source;
     private final BackupState backup;
     private final boolean hasKey;
+    private final List<String> warnings = new ArrayList<>();
 
     /** The id of the host that replaces each host of the backup, by name. */
     private final Map<String, String> hosts = new HashMap<>();
@@ -70,17 +74,66 @@ final class BackupRestorer {
         hasKey = KeyEntries.id(member.registry().now()).equals(Optional.ofNullable(backup.keyId()));
     }
 
-    /** Checks that the backup can be restored, and describes it. */
-    Buckets.RestoreResult preview() {
+    /** Describes the backup, and adds the VMs that could not run to the problems with its data. Changes nothing. */
+    Buckets.RestoreResult preview(List<String> dataProblems) {
+        prepare();
+        Picture picture = current();
+        List<VmEntry> missing = Stream.of(backup.vms(), backup.stopped())
+                .flatMap(vms -> vms.values().stream()
+                        .sorted(Comparator.comparing(vm -> vm.ruled().with() != null)))
+                .filter(vm -> !picture.vms().containsKey(vm.spec().name()))
+                .toList();
+        Map<String, String> failures =
+                new RestoreChecks(member).ofVms(picture, missing, vm -> requiredHost(picture, vm));
+        for (VmEntry vm : missing) {
+            vm.spec().extras().volumes().stream()
+                    .map(VolumeMount::name)
+                    .filter(name -> !backup.volumes().containsKey(name)
+                            && !picture.volumes().containsKey(name))
+                    .forEach(name -> failures.put(
+                            vm.spec().name(),
+                            "the backup lacks its volume " + name + ". Create a volume of that name"));
+        }
+        List<String> problems = new ArrayList<>(dataProblems);
+        failures.forEach((vm, why) -> {
+            if (backup.vms().containsKey(vm)) {
+                problems.add("VM " + vm + ": " + why);
+            } else {
+                warnings.add("stopped VM " + vm + " cannot run: " + why);
+            }
+        });
+        return result(problems);
+    }
+
+    private Buckets.RestoreResult result(List<String> problems) {
+        return new Buckets.RestoreResult(source.backup(), source.cluster(), backup.counts(), warnings, problems);
+    }
+
+    /** Refuses a restore that cannot even begin. */
+    private void prepare() {
         if (!current().find(Kind.SETTINGS, STARTED).equals(Optional.of(source.backup()))) {
             requireNoConflicts();
         }
-        List<String> warnings = new ArrayList<>(backup.warnings());
+        assignHosts();
+        warnings.addAll(backup.warnings());
         if (!hasKey && !backup.keys(Kind.MEMORIES).isEmpty()) {
             warnings.add("persistent memory starts empty, because this cluster has another key. To keep it, first run"
                     + " 'stardust cluster encrypt --recovery-key FILE' on a new cluster");
         }
-        return new Buckets.RestoreResult(source.backup(), source.cluster(), backup.counts(), warnings);
+    }
+
+    /** Returns the name of the host that a VM is pinned to or that gets its volumes, or an empty string. */
+    private String requiredHost(Picture picture, VmEntry vm) {
+        return Stream.concat(
+                        Stream.ofNullable(vm.host()),
+                        vm.spec().extras().volumes().stream()
+                                .flatMap(mount ->
+                                        Stream.ofNullable(backup.volumes().get(mount.name())))
+                                .map(volume -> volume.entry().host()))
+                .filter(hosts::containsKey)
+                .map(name -> picture.hostName(hosts.get(name)))
+                .findFirst()
+                .orElse("");
     }
 
     private void requireNoConflicts() {
@@ -101,8 +154,8 @@ final class BackupRestorer {
         }
     }
 
-    void run() throws IOException {
-        assignHosts();
+    Buckets.RestoreResult run() throws IOException {
+        prepare();
         member.buckets().state().register(source);
         await(member.catalog()
                 .change(
@@ -118,8 +171,7 @@ final class BackupRestorer {
                 failures.put("volume " + name, Causes.text(e));
             }
         });
-        startVms(vm -> vm.ruled().with() == null, CONCURRENT_STARTS, failures);
-        startVms(vm -> vm.ruled().with() != null, 1, failures);
+        addVms(backup.vms(), true).forEach((vm, why) -> failures.put("VM " + vm, why));
         if (!failures.isEmpty()) {
             StringBuilder message = new StringBuilder(
                     "the backup was restored in part. Fix these problems, and run the command again:");
@@ -128,10 +180,14 @@ final class BackupRestorer {
                             message.append('\n').append(what).append(": ").append(why));
             throw new ClusterException(ErrorCode.REFUSED, message.toString());
         }
+        // Stopped VMs reserve memory too, so they come last. One that does not fit still has its snapshot.
+        addVms(backup.stopped(), false)
+                .forEach((vm, why) -> warnings.add("stopped VM " + vm + " was restored only as a snapshot: " + why));
         await(member.catalog()
                 .change(
                         "finishing a restore",
                         picture -> new Change<>(List.of(), List.of(Kind.SETTINGS.delete(STARTED)), null)));
+        return result(List.of());
     }
 
     /** Volumes that shared a host share one again, because a VM may use several of them. */
@@ -145,7 +201,7 @@ final class BackupRestorer {
             throw new ClusterException(ErrorCode.REFUSED, "all hosts are drained: run 'stardust node ready HOST'");
         }
         Set<String> names = new TreeSet<>();
-        backup.vms().values().stream()
+        backup.allVms().values().stream()
                 .map(VmEntry::host)
                 .filter(name -> name != null && !name.isEmpty())
                 .forEach(names::add);
@@ -212,25 +268,46 @@ final class BackupRestorer {
                                 null)));
     }
 
+    /** Returns why each VM that could not be added was not, by name. */
+    private Map<String, String> addVms(Map<String, VmEntry> vms, boolean starts) {
+        Map<String, String> failures = new ConcurrentSkipListMap<>();
+        addVms(vms, vm -> vm.ruled().with() == null, starts, CONCURRENT_STARTS, failures);
+        addVms(vms, vm -> vm.ruled().with() != null, starts, 1, failures);
+        return failures;
+    }
+
     /** Deploys each VM by itself, so that one failure does not roll back the others. */
-    private void startVms(Predicate<VmEntry> selected, int atOnce, Map<String, String> failures) {
+    private void addVms(
+            Map<String, VmEntry> vms,
+            Predicate<VmEntry> selected,
+            boolean starts,
+            int atOnce,
+            Map<String, String> failures) {
         Picture picture = current();
         Semaphore slots = new Semaphore(atOnce);
-        backup.vms().forEach((name, vm) -> {
-            if (selected.test(vm) && !picture.vms().containsKey(name)) {
+        vms.forEach((name, vm) -> {
+            VmEntry existing = picture.vms().get(name);
+            if (existing != null && !starts && !existing.spec().isSameVm(vm.spec())) {
+                failures.put(name, "this cluster has another VM of that name");
+            } else if (existing == null && selected.test(vm)) {
                 slots.acquireUninterruptibly();
-                start(picture, vm).whenComplete((done, failure) -> {
-                    if (failure != null) {
-                        failures.put("VM " + name, Causes.text(failure));
-                    }
-                    slots.release();
-                });
+                CompletableFuture.completedStage(vm)
+                        .thenCompose(saved -> add(picture, saved, starts))
+                        .whenComplete((done, failure) -> {
+                            if (failure != null) {
+                                failures.put(name, Causes.text(failure));
+                            }
+                            slots.release();
+                        });
             }
         });
         slots.acquireUninterruptibly(atOnce);
     }
 
-    private CompletionStage<Void> start(Picture picture, VmEntry saved) {
+    private CompletionStage<Void> add(Picture picture, VmEntry saved, boolean starts) {
+        if (!starts) {
+            picture.requireLevel(HostEntry.BACKUP_LEVEL);
+        }
         for (VolumeMount mount : saved.spec().extras().volumes()) {
             if (!picture.volumes().containsKey(mount.name())) {
                 return CompletableFuture.failedStage(new ClusterException(
@@ -243,10 +320,28 @@ final class BackupRestorer {
                 hosts.containsKey(saved.host()) ? saved.pinnedTo(picture.hostName(hosts.get(saved.host()))) : saved;
         VmEntry vm = hasKey ? pinned : pinned.with(pinned.spec().withRegions(null));
         Leader leader = member.leader();
-        return leader.decide(
-                        "restoring a VM",
-                        replyTo -> Deploy.of("", List.of(vm), new DeployOptions(false, Set.of(), true), replyTo))
-                .thenCompose(decision -> leader.follow(decision, progress -> {}));
+        return leader.decide("restoring a VM", replyTo -> Deploy.ofRestored(vm, starts, replyTo))
+                .thenCompose(decision -> leader.follow(decision, progress -> {}))
+                .thenCompose(added -> starts ? requireSecrets(vm) : CompletableFuture.completedStage(null));
+    }
+
+    /** A guest starts without its secrets, but its command does not. The VM is removed, so that a repeated restore starts it. */
+    private CompletionStage<Void> requireSecrets(VmEntry vm) {
+        String name = vm.spec().name();
+        return member.catalog()
+                .current()
+                .thenApplyAsync(
+                        picture -> new RestoreChecks(member)
+                                .ofSecrets(
+                                        picture, vm.spec(), picture.placed(name).host()),
+                        member.blocking())
+                .thenCompose(problem -> problem.isEmpty()
+                        ? CompletableFuture.completedStage(null)
+                        : member.leader()
+                                .decide("removing " + name, replyTo -> new Remove(name, true, replyTo))
+                                .thenAccept(removed -> {
+                                    throw new ClusterException(ErrorCode.REFUSED, problem.get());
+                                }));
     }
 
     private Picture current() {

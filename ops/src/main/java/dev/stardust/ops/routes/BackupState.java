@@ -25,14 +25,20 @@ import java.util.stream.Stream;
  *
  * @param entries the entries of the cluster state that are restored unchanged
  * @param vms the VMs to start, on their saved disks
+ * @param stopped the VMs that are restored without a start. Each also has a snapshot in {@code entries}
  * @param keyId the id of the cluster key, which persistent memory needs; null if there is none
  */
 record BackupState(
         Map<String, String> entries,
         Map<String, Volume> volumes,
         Map<String, VmEntry> vms,
+        Map<String, VmEntry> stopped,
         String keyId,
         List<String> warnings) {
+    BackupState {
+        stopped = stopped == null ? Map.of() : stopped; // An older version saved these VMs only as snapshots.
+    }
+
     private static final List<Kind<?>> KINDS = List.of(
             Kind.IMAGES,
             Kind.KERNELS,
@@ -77,16 +83,24 @@ record BackupState(
         Objects.requireNonNull(warnings);
         roots();
         entries.forEach(Kind::validate);
-        if (vms.values().stream()
+        Map<String, VmEntry> all = allVms();
+        if (all.size() < vms.size() + stopped.size()
+                || all.values().stream()
                         .flatMap(vm -> Stream.of(vm.spec(), vm.asMade().spec()))
                         .anyMatch(spec -> !spec.extras().folders().isEmpty())
                 || !entries.keySet().stream().allMatch(BackupState::isPortable)
-                || !vms.entrySet().stream()
+                || !all.entrySet().stream()
                         .allMatch(vm -> vm.getKey().equals(vm.getValue().spec().name()))
-                || !Stream.concat(volumes.keySet().stream(), vms.keySet().stream())
+                || !Stream.concat(volumes.keySet().stream(), all.keySet().stream())
                         .allMatch(name -> VolumeMount.wrongName(name).isEmpty())) {
             throw new IllegalArgumentException("invalid name");
         }
+    }
+
+    Map<String, VmEntry> allVms() {
+        Map<String, VmEntry> all = new TreeMap<>(vms);
+        all.putAll(stopped);
+        return all;
     }
 
     BucketBackup toBackup() {
@@ -111,7 +125,7 @@ record BackupState(
 
     private void addRoots(Function<String, Roots> byKey) {
         Map<String, String> all = new TreeMap<>(entries);
-        vms.forEach((name, vm) -> all.put(Kind.VMS.key(name), Kind.VMS.write(vm)));
+        allVms().forEach((name, vm) -> all.put(Kind.VMS.key(name), Kind.VMS.write(vm)));
         all.forEach((key, value) -> byKey.apply(key).add(new Entry(key, value, 0, 0, "")));
         volumes.forEach((name, volume) -> {
             Roots roots = byKey.apply(Kind.VOLUMES.key(name));
@@ -137,6 +151,7 @@ record BackupState(
         counts.put("volumes", volumes.size());
         counts.put("deployments", keys(Kind.DEPLOYMENTS).size());
         counts.put("vms", vms.size());
+        counts.put("stopped", stopped.size());
         return counts;
     }
 }

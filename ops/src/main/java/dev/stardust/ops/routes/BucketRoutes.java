@@ -9,33 +9,39 @@ import dev.stardust.chunk.s3.BucketUrl;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.security.keys.KeyEntries;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.member.BackupSchedule;
 import dev.stardust.ops.member.FileWork;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Buckets;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 
 /** Handles the API requests for backups in buckets, and for the buckets that the cluster uses. */
 final class BucketRoutes {
-    private final Supplier<Member> node;
+    private static final int DEFAULT_KEEP_LAST = 7;
 
-    /** Backups on one node run one at a time, so that they do not upload the same chunks. */
-    private final Object backupLock = new Object();
+    /** Keeps the names of the retained backups within one value of the cluster state. */
+    private static final int MAX_KEPT = 500;
+
+    private final Supplier<Member> node;
 
     BucketRoutes(Supplier<Member> node) {
         this.node = node;
@@ -50,6 +56,9 @@ final class BucketRoutes {
                                         new Buckets.StoredBackup(backup.name(), backup.cluster(), backup.encrypted()))
                                 .toArray(Buckets.StoredBackup[]::new)))
                 .on(Buckets.REMOVE_BACKUP, call -> inOwnThread(() -> remove(url(call), call.word("backup"))))
+                .on(Buckets.SCHEDULE, call -> node.get().catalog().shown().thenApply(this::describeSchedule))
+                .on(Buckets.SET_SCHEDULE, call -> inOwnThread(() -> setSchedule(call.body())))
+                .on(Buckets.REMOVE_SCHEDULE, call -> inOwnThread(() -> changeSchedule(before -> Optional.empty())))
                 .on(Buckets.RESTORE, call -> inOwnThread(() -> restore(call.body(), call.job())))
                 .on(Buckets.LIST, call -> node.get().catalog().shown().thenApply(picture -> list()))
                 .on(Buckets.DETACH, call -> inOwnThread(() -> detach(call.body(), call.job())));
@@ -75,18 +84,50 @@ final class BucketRoutes {
     }
 
     private Buckets.BackupResult backUp(Buckets.BackupRequest request, Job job) throws IOException {
-        Member member = node.get();
-        BucketTier buckets = member.buckets();
-        BucketEntry target = new BucketEntry(
-                Role.BACKUP, normalize(request.url()), member.identity().cluster(), "");
-        BackupStore store = new BackupStore(buckets.repository(target));
-        store.list(); // Fails before any guest is paused, and before a mistyped URL is recorded.
-        buckets.state().register(target);
-        synchronized (backupLock) {
-            Buckets.BackupResult result = new BackupWriter(member, store, request.partial(), job::progress).run();
-            member.keepers().events().add("cluster", "", "backup " + result.name() + " was written to " + target.url());
-            return result;
+        return BackupWriter.backUp(
+                node.get(),
+                new Buckets.BackupRequest(normalize(request.url()), request.partial(), request.verify()),
+                job::progress);
+    }
+
+    private Buckets.Schedule setSchedule(Buckets.ScheduleRequest request) throws IOException {
+        int keepLast = request.keepLast() == 0 ? DEFAULT_KEEP_LAST : request.keepLast();
+        if (request.everyS() < 1) {
+            throw new ClusterException(ErrorCode.USAGE, "the interval of backups must be at least 1 second");
         }
+        if (Math.min(keepLast, request.keepDaily()) < 0 || Math.max(keepLast, request.keepDaily()) > MAX_KEPT) {
+            throw new ClusterException(
+                    ErrorCode.USAGE, "the numbers of backups to keep must be between 0 and " + MAX_KEPT);
+        }
+        Buckets.ScheduleRequest settings = new Buckets.ScheduleRequest(
+                normalize(request.url()),
+                request.everyS(),
+                keepLast,
+                request.keepDaily(),
+                request.partial(),
+                request.verify());
+        node.get().catalog().now().requireLevel(HostEntry.BACKUP_LEVEL); // Any host may become the leader.
+        new BackupRepository(node.get(), settings.url()).register();
+        return changeSchedule(before -> Optional.of(BackupSchedule.of(settings, before, System.currentTimeMillis())));
+    }
+
+    private Buckets.Schedule changeSchedule(UnaryOperator<Optional<BackupSchedule>> change) {
+        BackupSchedule.update(node.get().catalog(), change);
+        return describeSchedule(
+                node.get().catalog().current().toCompletableFuture().join());
+    }
+
+    private Buckets.Schedule describeSchedule(Picture picture) {
+        String latest = node.get().buckets().state().latestBackup().orElse(null);
+        return BackupSchedule.in(picture)
+                .map(schedule -> new Buckets.Schedule(
+                        schedule.settings(),
+                        Instant.ofEpochMilli(schedule.dueMs(System.currentTimeMillis()))
+                                .truncatedTo(ChronoUnit.SECONDS)
+                                .toString(),
+                        latest,
+                        schedule.problem()))
+                .orElse(new Buckets.Schedule(null, null, latest, ""));
     }
 
     private List<BackupStore.Listed> backupsIn(String url) throws IOException {
@@ -117,7 +158,6 @@ final class BucketRoutes {
 
     private Named remove(String url, String name) throws IOException {
         Member member = node.get();
-        BucketTier buckets = member.buckets();
         String cluster = find(url, name).cluster();
         if (!cluster.equals(member.identity().cluster())) {
             throw new ClusterException(
@@ -126,20 +166,8 @@ final class BucketRoutes {
                             + ": it belongs to another cluster. Once nothing needs that cluster's"
                             + " data, delete clusters/" + cluster + "/ with an S3 client");
         }
-        BucketEntry own = new BucketEntry(Role.BACKUP, url, cluster, "");
-        buckets.state().register(own);
-        if (buckets.state().entries().stream().anyMatch(entry -> entry.backup().equals(name))) {
-            throw new ClusterException(
-                    ErrorCode.CONFLICT,
-                    "cannot remove backup " + name + ": it is being restored. See 'stardust cluster buckets ls'");
-        }
-        new BackupStore(buckets.repository(own)).delete(name);
-        return member.catalog()
-                .change(
-                        "requesting garbage collection",
-                        picture -> new Change<>(List.of(), List.of(Kind.GARBAGE.put("backups", true)), new Named(name)))
-                .toCompletableFuture()
-                .join();
+        ScheduledBackups.remove(member, url, name);
+        return new Named(name);
     }
 
     private Buckets.RestoreResult restore(Buckets.RestoreRequest request, Job job) throws IOException {
@@ -157,15 +185,16 @@ final class BucketRoutes {
                             + " bucket could have written it. Choose another with --backup, or add --allow-unencrypted");
         }
         BucketEntry source = new BucketEntry(Role.RESTORING, url, listed.cluster(), listed.name());
-        BucketBackup backup = new BackupStore(member.buckets().repository(source)).read(listed);
+        BackupStore store = new BackupStore(member.buckets().repository(source));
+        BucketBackup backup = store.read(listed);
         BackupRestorer restorer = new BackupRestorer(member, source, BackupState.of(backup));
-        Buckets.RestoreResult result = restorer.preview();
-        if (request.confirmed()) {
-            restorer.run();
-            member.keepers().events().add("cluster", "", "backup " + listed.name() + " was restored from " + url);
-            if (request.download()) {
-                member.buckets().download(source, job::progress);
-            }
+        if (!request.confirmed()) {
+            return restorer.preview(request.check() ? new RestoreChecks(member).ofData(store, backup) : List.of());
+        }
+        Buckets.RestoreResult result = restorer.run();
+        member.keepers().events().add("cluster", "", "backup " + listed.name() + " was restored from " + url);
+        if (request.download()) {
+            member.buckets().download(source, job::progress);
         }
         return result;
     }
@@ -191,6 +220,9 @@ final class BucketRoutes {
         List<BucketEntry> entries =
                 buckets.all().stream().filter(entry -> entry.url().equals(url)).toList();
         if (entries.isEmpty()) {
+            if (buckets.state().wasDownloaded(url)) {
+                return new Named(url); // The download in the background has detached it, perhaps an instant ago.
+            }
             throw new ClusterException(
                     ErrorCode.NOT_FOUND, "the cluster does not use " + url + ": see 'stardust cluster buckets ls'");
         }
@@ -200,6 +232,15 @@ final class BucketRoutes {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "cannot detach " + url + ": it is this node's L4. Restart all nodes without --l4-url first");
+        }
+        if (entry.role() != Role.RESTORING
+                && ScheduledBackups.current(node.get())
+                        .filter(schedule -> schedule.writesTo(url))
+                        .isPresent()) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot detach " + url
+                            + ": backups to it are scheduled. Run 'stardust cluster backups schedule --off' first");
         }
         if (request.force() || entry.role() == Role.BACKUP) {
             if (!buckets.state().remove(entry)) {

@@ -377,7 +377,10 @@ final class DeploymentRoutes {
 
     private CompletionStage<Plan> start(String deployment, Resolved wanted, DeployOptions options, Job job) {
         Leader leader = node.get().leader();
-        return leader.decide("deploying", replyTo -> Deploy.of(deployment, wanted.vms(), options, replyTo))
+        List<VmEntry> standalone = deployment.isEmpty() && !options.back() ? wanted.vms() : List.of();
+        return RestoredVms.removeReplaced(node.get(), wanted.picture(), standalone)
+                .thenCompose(removed ->
+                        leader.decide("deploying", replyTo -> Deploy.of(deployment, wanted.vms(), options, replyTo)))
                 .thenCompose(decision -> {
                     Plan accepted =
                             describe(wanted, deployment, decision.decided().changes());

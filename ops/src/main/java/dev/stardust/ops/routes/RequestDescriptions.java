@@ -26,6 +26,8 @@ final class RequestDescriptions {
     private static final Map<Operation<?, ?>, String> TEMPLATES = Map.ofEntries(
             Map.entry(Buckets.BACKUP, "back up the cluster to a bucket"),
             Map.entry(Buckets.REMOVE_BACKUP, "remove backup %s"),
+            Map.entry(Buckets.SET_SCHEDULE, "set the backup schedule"),
+            Map.entry(Buckets.REMOVE_SCHEDULE, "turn scheduled backups off"),
             Map.entry(Buckets.RESTORE, "restore a backup from a bucket, or preview the restore"),
             Map.entry(Buckets.DETACH, "detach a bucket"),
             Map.entry(Bundles.PACK, "pack a VM into a bundle"),

@@ -64,7 +64,7 @@ final class TierRoutes {
         return ask(picture, host, vm, volumes).thenApply(TierQueries.Response::storage);
     }
 
-    private CompletableFuture<TierQueries.Response> ask(Picture picture, String host, String vm, List<String> volumes) {
+    CompletableFuture<TierQueries.Response> ask(Picture picture, String host, String vm, List<String> volumes) {
         if (!picture.living().contains(host) || picture.hosts().get(host).level() < HostEntry.STORAGE_LEVEL) {
             return CompletableFuture.failedFuture(new ClusterException(
                     ErrorCode.REFUSED,

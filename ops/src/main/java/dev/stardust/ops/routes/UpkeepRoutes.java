@@ -150,8 +150,13 @@ final class UpkeepRoutes {
                             null);
                 })
                 .thenApplyAsync(
-                        forgotten ->
-                                new Upkeep.Freed(member.keepers().collector().collect(0)),
+                        forgotten -> new Upkeep.Freed(
+                                member.keepers().collector().collect(0),
+                                member.buckets().versioned().stream()
+                                        .map(bucket -> "no space was freed in " + bucket
+                                                + ": the bucket is versioned, so it keeps deleted objects."
+                                                + " Add a lifecycle rule that expires noncurrent versions")
+                                        .toList()),
                         task -> Daemons.named("prune").newThread(task).start()));
     }
 

@@ -1,9 +1,22 @@
 package dev.stardust.scheduler.actor;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.protocol.ClusterMessage;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.StopCause;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
+import java.time.Duration;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorRef;
 
@@ -12,9 +25,32 @@ import org.apache.pekko.actor.typed.ActorRef;
  *
  * @param deployment the name of the deployment; empty for a standalone VM
  * @param packedVms the desired VMs, compressed by {@link CompressedVmList}
+ * @param stopped if not null, the request adds one new VM, which stays stopped with this cause
  */
-public record Deploy(String deployment, byte[] packedVms, DeployOptions options, ActorRef<Scheduler.Decided> replyTo)
+public record Deploy(
+        String deployment,
+        byte[] packedVms,
+        DeployOptions options,
+        @JsonInclude(JsonInclude.Include.NON_NULL) StopCause stopped,
+        ActorRef<Scheduler.Decided> replyTo)
         implements SchedulerRequest, ClusterMessage {
+    private static final Duration ADD_TIMEOUT = Duration.ofMinutes(1);
+
+    /** A request that starts its VMs. */
+    public Deploy(String deployment, byte[] packedVms, DeployOptions options, ActorRef<Scheduler.Decided> replyTo) {
+        this(deployment, packedVms, options, null, replyTo);
+    }
+
+    /** Creates the request that adds a VM from a backup. Unless {@code starts} is set, it needs {@link HostEntry#BACKUP_LEVEL}. */
+    public static Deploy ofRestored(VmEntry vm, boolean starts, ActorRef<Scheduler.Decided> replyTo) {
+        return new Deploy(
+                "",
+                CompressedVmList.of(List.of(vm)),
+                new DeployOptions(false, Set.of(), true),
+                starts ? null : StopCause.RESTORED,
+                replyTo);
+    }
+
     /**
      * Creates the request. The VMs are compressed, because a thousand similar entries would otherwise exceed the
      * message size limit.
@@ -37,7 +73,32 @@ public record Deploy(String deployment, byte[] packedVms, DeployOptions options,
                 plan.changes().stream().map(VmChange::vm).collect(Collectors.toSet()),
                 plan.changes(),
                 plan.change(rollout),
-                (catalog, hosts, progress) -> new RolloutExecutor(catalog, hosts, rollout, progress).run());
+                (catalog, hosts, progress) -> stopped == null
+                        ? new RolloutExecutor(catalog, hosts, rollout, progress).run()
+                        : addStopped(catalog, hosts, plan.steps().get(0)));
+    }
+
+    /** Removes the VM from the cluster state again if its host does not take it. */
+    private CompletionStage<Void> addStopped(Catalog catalog, HostDesk hosts, DeploymentPlan.Step step) {
+        String vm = step.vm();
+        if (step.before() != null) {
+            return CompletableFuture.completedStage(null); // A concurrent restore has added it.
+        }
+        return hosts.tell(
+                        step.place().host(),
+                        vm,
+                        ADD_TIMEOUT,
+                        replyTo -> new HostActor.StartVm(
+                                vm, step.entry().spec(), step.place().epoch(), stopped, replyTo))
+                .thenCompose(reply -> catalog.change(
+                        "adding VM " + vm,
+                        picture -> new Change<>(
+                                List.of(picture.unchanged(Kind.VMS, vm)),
+                                reply.ok() || step.in(picture).isEmpty()
+                                        ? List.of()
+                                        : List.of(Kind.VMS.delete(vm), Kind.PLACEMENTS.delete(vm)),
+                                reply)))
+                .thenAccept(VmReply::orThrow);
     }
 
     @Override

@@ -57,7 +57,9 @@ record GuestDemand(String vm, Need need, Consumer<String> refuse) {
 
     private static GuestDemand running(HostActor.Command request) {
         if (request instanceof HostActor.SaveBase m) {
-            return new GuestDemand(m.vm(), Need.RUNNING, why -> m.replyTo().tell(BaseSaver.Saved.failed(why)));
+            return m.how().needsGuest() || !m.when().isEmpty()
+                    ? new GuestDemand(m.vm(), Need.RUNNING, why -> m.replyTo().tell(BaseSaver.Saved.failed(why)))
+                    : settled(m.vm());
         }
         if (request instanceof GuestRequest.AtConsole m) {
             return new GuestDemand(m.vm(), Need.RUNNING, why -> m.replyTo().tell(ConsolePart.failed(why)));

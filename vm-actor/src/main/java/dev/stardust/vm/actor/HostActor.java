@@ -42,9 +42,14 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
     /** A message to the host actor. */
     public interface Command {}
 
-    /** Starts a new VM that the cluster state places on this host. */
-    public record StartVm(String vm, ResolvedSpec spec, long epoch, ActorRef<VmReply> replyTo)
-            implements Command, ClusterMessage {}
+    /** Adds a new VM that the cluster state places on this host, and starts it unless it has a {@code stopped} cause. */
+    public record StartVm(String vm, ResolvedSpec spec, long epoch, StopCause stopped, ActorRef<VmReply> replyTo)
+            implements Command, ClusterMessage {
+        /** Creates a request that starts the VM. */
+        public StartVm(String vm, ResolvedSpec spec, long epoch, ActorRef<VmReply> replyTo) {
+            this(vm, spec, epoch, null, replyTo);
+        }
+    }
 
     /**
      * Makes an existing VM run with this spec. A VM that already does is left alone, and a stopped VM is started. A VM
@@ -266,9 +271,10 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                 .onMessage(GuestTracker.Event.class, m -> handled(() -> guestTracker.handle(m)))
                 .onMessage(
                         SaveBase.class,
-                        m -> handled(() -> snapshotRequests.handle(m, vms.get(m.vm()), running(m.vm()))))
+                        m -> handled(() -> snapshotRequests.handle(m, vms.get(m.vm()), machines.apply(m.vm()))))
                 .onMessage(MemoryRequest.class, m -> handled(() -> memoryRequests.handle(m, vms.get(m.vm()))))
                 .onMessage(PressureRequest.class, m -> handled(() -> memoryRequests.handle(m, vms, this::running)))
+                .onMessage(SecretCheck.class, m -> handled(() -> m.respond(guests)))
                 .onMessage(SetBalloon.class, this::onSetBalloon)
                 .onMessage(DeviceFaulted.class, this::onDeviceFaulted)
                 .onMessage(GcRequest.class, m -> handled(() -> gcRequests.handle(m)))
@@ -299,6 +305,10 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         if (vms.containsKey(m.vm())) {
             m.replyTo()
                     .tell(VmReply.failed(m.vm(), ErrorCode.CONFLICT, "VM " + m.vm() + " already exists on this host"));
+        } else if (m.stopped() != null && ready) {
+            VmRecord record = VmRecord.stopped(m.spec(), m.epoch(), m.stopped());
+            spawn(record, VmActor.resume(host, getContext().getSelf(), record, VmState.STOPPED, null));
+            return onAct(new Act(m.vm(), Verb.STOP, null, m.stopped(), m.replyTo())); // Saves the record.
         } else if (canStart(m.vm(), m.spec(), m.replyTo())) {
             VmRecord record = VmRecord.of(m.vm(), m.spec(), m.epoch(), VmState.STARTING, "");
             spawn(record, VmActor.start(host, getContext().getSelf(), record, m.replyTo()::tell));

@@ -6,6 +6,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.guest.GuestAgents;
 import dev.stardust.vm.worker.RemoteMachine;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
@@ -24,13 +25,15 @@ final class SnapshotRequestHandler {
         this.agents = agents;
     }
 
-    /**
-     * Handles a request. {@code vm} is null if the host does not have the VM, and {@code machine} is empty unless it is
-     * running.
-     */
-    void handle(HostActor.SaveBase m, HostActor.HostedVm vm, Optional<RemoteMachine> machine) {
-
-        boolean stopped = vm != null && vm.view().in(VmState.STOPPED, VmState.ENDED, VmState.FAILED);
+    /** Handles a request. {@code vm} is null if the host does not have the VM, and {@code held} is its machine, if any. */
+    void handle(HostActor.SaveBase m, HostActor.HostedVm vm, Optional<RemoteMachine> held) {
+        boolean disksOnly = !m.how().needsGuest();
+        Optional<RemoteMachine> machine = held.filter(any -> vm != null
+                && (vm.view().in(VmState.RUNNING) || (disksOnly && vm.view().in(VmState.PAUSED))));
+        // A sleeping VM has no machine, so its disks are saved like those of a stopped one.
+        boolean stopped = vm != null
+                && (vm.view().in(VmState.STOPPED, VmState.ENDED, VmState.FAILED)
+                        || (disksOnly && vm.view().in(VmState.SLEEPING)));
         if (machine.isEmpty() && !(stopped && m.when().isEmpty())) {
             String is = vm == null ? "is not on this host" : "is " + vm.view().state();
             m.replyTo().tell(BaseSaver.Saved.failed("cannot take a snapshot of VM " + m.vm() + ": it " + is));
@@ -49,9 +52,12 @@ final class SnapshotRequestHandler {
             m.replyTo().tell(BaseSaver.Saved.failed(e.getMessage()));
             return;
         }
+        VmRecord record = machine.isEmpty() && m.how().withoutVolumes() != null
+                ? vm.record().withSpec(vm.record().spec().withVolumes(List.of()))
+                : vm.record();
         String used = volumes.conflict(
                 m.vm(),
-                vm.record().spec().extras().volumes().stream()
+                record.spec().extras().volumes().stream()
                         .filter(volume -> !volume.readOnly())
                         .toList());
         if (!used.isEmpty()) {
@@ -59,7 +65,7 @@ final class SnapshotRequestHandler {
             return;
         }
         CompletionStage<BaseSaver.Saved> saved = machine.isEmpty()
-                ? snapshots.saveDisks(vm.record(), m.how())
+                ? snapshots.saveDisks(record, m.how())
                 : snapshots.save(
                         vm.record(),
                         machine.get(),

@@ -14,6 +14,10 @@ public record StopCause(Kind kind, String text) {
     public static final StopCause RECONFIGURATION =
             new StopCause(Kind.RESTART, "restarting for a deployment, restore or reset");
 
+    /** The cause for a VM that a restore has created stopped. */
+    public static final StopCause RESTORED =
+            new StopCause(Kind.UNWANTED, "it was not running at the time of the backup");
+
     /** Ordered by how long the stop lasts. A later stop replaces the cause only if it lasts longer. */
     public enum Kind {
         /** The VM starts again at once. */
@@ -22,7 +26,7 @@ public record StopCause(Kind kind, String text) {
         DRAIN,
         /** With {@code always} the VM starts again after its host has rebooted. */
         REQUEST,
-        /** The cluster no longer wants the VM here, so no restart policy applies. */
+        /** The cluster does not want the VM to run here, so no restart policy applies. */
         UNWANTED
     }
 

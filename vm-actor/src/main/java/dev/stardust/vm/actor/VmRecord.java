@@ -76,6 +76,13 @@ public record VmRecord(
         return new VmRecord(name, spec, epoch, state, reason, "", null, null);
     }
 
+    /** Creates the record of a new VM that is not started. */
+    static VmRecord stopped(ResolvedSpec spec, long epoch, StopCause cause) {
+        return of(spec.name(), spec, epoch, VmState.STOPPED, "")
+                .withStopCause(cause)
+                .withRestartState(BootId.current(), 0);
+    }
+
     /** Creates the record of a VM that is migrating to this host. */
     public static VmRecord incoming(String name, ResolvedSpec spec, long epoch, Arrival arrival) {
         return new VmRecord(name, spec, epoch, VmState.INCOMING, "", "", arrival, null);

@@ -64,8 +64,11 @@ public record HostEntry(
     /** Adds layered images, shared mappings, sleeping VMs, overcommit and containers. */
     public static final int DENSITY_LEVEL = 7;
 
+    /** Adds VMs that are created stopped, checks of secret files, and scheduled backups. */
+    public static final int BACKUP_LEVEL = 8;
+
     /** The feature level of this version. */
-    public static final int LEVEL = DENSITY_LEVEL;
+    public static final int LEVEL = BACKUP_LEVEL;
 
     public HostEntry {
         hypervisors = hypervisors == null ? List.of(Hypervisor.KVM) : List.copyOf(hypervisors);

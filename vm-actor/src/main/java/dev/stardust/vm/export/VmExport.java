@@ -148,13 +148,7 @@ final class VmExport {
             return exportMounted(disks, args);
         }
         Machine machine = vm.machine();
-        closeBlocks();
-        for (MemoryTransfer block : vm.blocks()) {
-            blocks.add(block.export(Files.createDirectories(folder(args))));
-        }
-        for (MemoryTransfer.Copy block : blocks) {
-            block.round();
-        }
+        beginBlocks(args);
         long beganNs = System.nanoTime();
         byte[] state;
         Reply frozen;
@@ -164,14 +158,28 @@ final class VmExport {
             state = HostSystem.IS_LINUX && !args.path(BaseExport.NO_STATE).asBoolean()
                     ? stateAndMemory(args, machine).bytes()
                     : new byte[0];
-            for (MemoryTransfer.Copy block : blocks) {
-                block.finish();
-            }
+            finishBlocks();
             frozen = freeze(folder(args));
         } finally {
             machine.resume().toCompletableFuture().join();
         }
         return new Taken(frozen.layers(), state, TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - beganNs));
+    }
+
+    private void beginBlocks(JsonNode args) throws IOException {
+        closeBlocks();
+        for (MemoryTransfer block : vm.blocks()) {
+            blocks.add(block.export(Files.createDirectories(folder(args))));
+        }
+        for (MemoryTransfer.Copy block : blocks) {
+            block.round();
+        }
+    }
+
+    private void finishBlocks() throws IOException {
+        for (MemoryTransfer.Copy block : blocks) {
+            block.finish();
+        }
     }
 
     private MachineState stateAndMemory(JsonNode args, Machine machine) throws IOException {
@@ -189,6 +197,11 @@ final class VmExport {
 
     private Reply export(JsonNode args) throws IOException {
         finish(lastRound(args));
+        if (args.path(BaseExport.DISKS_ALONE).asBoolean()) {
+            // Persistent memory belongs to a snapshot of the disks.
+            beginBlocks(args);
+            finishBlocks();
+        }
         return freeze(folder(args));
     }
 

@@ -65,7 +65,7 @@ final class Guest {
     CompletionStage<Void> startWorkload(Executor threads) {
         Workload workload = spec.workload();
         GuestAgent current = agent;
-        return CompletableFuture.supplyAsync(() -> SecretFiles.read(workload), threads)
+        return CompletableFuture.supplyAsync(() -> SecretFiles.read(workload.secrets()), threads)
                 .thenCompose(secrets -> current.startWorkload(
                         new GuestCommand(
                                 workload.command(),

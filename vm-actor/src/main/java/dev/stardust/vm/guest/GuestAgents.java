@@ -183,6 +183,11 @@ public final class GuestAgents {
                 .thenCompose(asked -> asked);
     }
 
+    /** Fails if the start of a main command with these secret files would fail. */
+    public CompletionStage<Void> checkSecrets(Map<String, String> files) {
+        return CompletableFuture.runAsync(() -> SecretFiles.read(files), threads);
+    }
+
     /** Returns the guest agent's metrics. Each name ends with its unit. Fails if no agent is connected. */
     public CompletionStage<SortedMap<String, Long>> metrics(String vm) {
         return connected(vm).thenCompose(GuestAgent::metrics);

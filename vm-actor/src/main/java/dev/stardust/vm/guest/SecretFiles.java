@@ -1,9 +1,9 @@
 package dev.stardust.vm.guest;
 
-import dev.stardust.vm.spec.Workload;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -16,10 +16,10 @@ final class SecretFiles {
     private SecretFiles() {}
 
     /** Reads all secrets. A failure names the secret that cannot be read. */
-    static Map<String, byte[]> read(Workload workload) {
+    static Map<String, byte[]> read(Map<String, String> files) {
         Map<String, byte[]> secrets = new LinkedHashMap<>();
         int room = MAX_BYTES;
-        for (Map.Entry<String, String> secret : workload.secrets().entrySet()) {
+        for (Map.Entry<String, String> secret : files.entrySet()) {
             Path file = Path.of(secret.getValue());
             String what = "secret " + secret.getKey() + " (" + file + ")";
             try {
@@ -30,7 +30,10 @@ final class SecretFiles {
                 room -= bytes.length;
                 secrets.put(secret.getKey(), bytes);
             } catch (IOException e) {
-                throw new UncheckedIOException("cannot read " + what + " on this host: " + e.getMessage(), e);
+                throw new UncheckedIOException(
+                        "cannot read " + what + " on this host: "
+                                + (e instanceof NoSuchFileException ? "no such file" : e.getMessage()),
+                        e);
             }
         }
         return secrets;

@@ -3,6 +3,7 @@ package dev.stardust.vm.snapshot;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.machine.MachineState;
+import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -25,9 +26,11 @@ final class SnapshotPause {
     /**
      * @param segments the chunk segments, for a worker of the first version, which copies disks instead of freezing
      *     them
+     * @param resumesGuest whether {@link BaseExport#MOMENT} would resume this machine if it is paused, which it does not do
+     *     to a container
      */
     static CompletionStage<BaseExport.Taken> take(
-            RemoteMachine machine, Path folder, Path segments, Keeping options, Duration limit) {
+            RemoteMachine machine, Path folder, Path segments, Keeping options, boolean resumesGuest, Duration limit) {
         Map<String, Object> args = Map.of(
                 "folder",
                 folder.toString(),
@@ -37,6 +40,35 @@ final class SnapshotPause {
                 options.disksAlone(),
                 BaseExport.NO_STATE,
                 !options.savesState());
+        if (options.needsGuest() || !resumesGuest) {
+            return ofRunning(machine, args, limit);
+        }
+        return isPaused(machine)
+                .thenCompose(paused -> paused ? ofPaused(machine, args, limit) : ofRunning(machine, args, limit));
+    }
+
+    private static CompletionStage<Boolean> isPaused(RemoteMachine machine) {
+        return machine.status().thenApply(status -> status.phase() == Phase.PAUSED);
+    }
+
+    /**
+     * Freezes the disks, and leaves the guest paused. A guest that was unpaused meanwhile cannot be paused again during a
+     * snapshot, so it is still running afterwards.
+     */
+    private static CompletionStage<BaseExport.Taken> ofPaused(
+            RemoteMachine machine, Map<String, Object> args, Duration limit) {
+        return machine.request(BaseExport.OP, args, limit)
+                .thenApply(reply ->
+                        WorkerCodec.fromTree(reply, BaseExport.Reply.class).layers())
+                .thenCompose(layers -> isPaused(machine)
+                        .thenCompose(paused -> paused
+                                ? CompletableFuture.completedStage(new BaseExport.Taken(layers, new byte[0], 0))
+                                : FrozenDisks.thaw(machine.name(), machine, layers)
+                                        .thenCompose(thawed -> ofRunning(machine, args, limit))));
+    }
+
+    private static CompletionStage<BaseExport.Taken> ofRunning(
+            RemoteMachine machine, Map<String, Object> args, Duration limit) {
         return machine.request(BaseExport.MOMENT, args, limit)
                 .thenApply(taken -> WorkerCodec.fromTree(taken, BaseExport.Taken.class))
                 .exceptionallyCompose(failure ->

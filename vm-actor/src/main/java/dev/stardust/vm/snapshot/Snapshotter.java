@@ -7,6 +7,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.disk.BaseExport;
+import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.PersistentMemory;
@@ -70,7 +71,7 @@ public final class Snapshotter {
         this.writer = new SnapshotWriter(chunks, host, hostDisks, disks);
     }
 
-    /** Snapshots a running VM. */
+    /** Snapshots a running VM, or the disks of a paused one. */
     public CompletionStage<Snapshot> save(ResolvedSpec vm, RemoteMachine machine, PauseHooks hooks, Keeping options) {
         SnapshotQueue.Turn turn = queue.enqueue(vm);
         String id = options.parent() == null ? null : UUID.randomUUID().toString();
@@ -215,7 +216,13 @@ public final class Snapshotter {
     /** The guest is paused only while its worker writes out the remaining pages. */
     private CompletionStage<Export> export(ResolvedSpec vm, RemoteMachine machine, PauseHooks hooks, Keeping options) {
         Path folder = folder(vm, machine);
-        return SnapshotPause.take(machine, folder, DataLayout.segments(data), options, exportTimeout(vm))
+        return SnapshotPause.take(
+                        machine,
+                        folder,
+                        DataLayout.segments(data),
+                        options,
+                        vm.hypervisor().driver().has(Capability.SAVE_MEMORY),
+                        exportTimeout(vm))
                 .handle((taken, failure) -> hooks.afterResume().get().thenApply(told -> {
                     if (failure != null) {
                         throw new IllegalStateException("cannot save the VM's state: " + Causes.text(failure), failure);
@@ -226,7 +233,7 @@ public final class Snapshotter {
                 .thenCompose(stage -> stage);
     }
 
-    /** Snapshots the disks of a stopped VM. The VM may be started in the meantime. */
+    /** Snapshots the disks of a stopped or sleeping VM. The VM may be started in the meantime. */
     public CompletionStage<Snapshot> saveDisks(ResolvedSpec vm, Keeping options) {
         SnapshotQueue.Turn turn = queue.enqueue(vm);
         return turn.await()

@@ -13,6 +13,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
  * @param withoutDisks true to only compute the ids of the disks and volumes, otherwise null
  * @param parent the manifest of the memory to save only the changes from, or empty to copy all memory. Unless it is
  *     null, the VM's changes are tracked for its next snapshot
+ * @param withoutVolumes true to leave out the volumes of a stopped VM, which other VMs may be using; otherwise null
  */
 public record Keeping(
         boolean quiesce,
@@ -21,12 +22,30 @@ public record Keeping(
         Boolean devices,
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean reports,
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean withoutDisks,
-        @JsonInclude(JsonInclude.Include.NON_NULL) String parent) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) String parent,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean withoutVolumes) {
     /** A full snapshot, taken without quiescing the guest. */
     public static final Keeping WHOLE = new Keeping(false, false, 0);
 
     /** The highest zstd level. Higher levels need too much memory. */
     public static final int HIGHEST_LEVEL = 19;
+
+    /** Creates options that include the volumes. */
+    public Keeping(
+            boolean quiesce,
+            boolean disksAlone,
+            int level,
+            Boolean devices,
+            Boolean reports,
+            Boolean withoutDisks,
+            String parent) {
+        this(quiesce, disksAlone, level, devices, reports, withoutDisks, parent, null);
+    }
+
+    /** Returns the options that save the disks of a stopped VM without its volumes. */
+    public static Keeping ownDisks() {
+        return new Keeping(false, true, 0, null, null, null, null, true);
+    }
 
     /** Creates options that save vCPU and device state only together with memory. */
     public Keeping(boolean quiesce, boolean disksAlone, int level) {
@@ -41,6 +60,11 @@ public record Keeping(
     /** Returns whether the vCPU and device state is saved. */
     public boolean savesState() {
         return !disksAlone || devices != null;
+    }
+
+    /** Returns whether the guest must be running, as opposed to paused or asleep. */
+    public boolean needsGuest() {
+        return quiesce || savesState();
     }
 
     /** Returns whether the content of the disks and volumes is stored. */
@@ -62,6 +86,6 @@ public record Keeping(
                     "the CPU state can be saved only together with the memory and the devices: include both, or omit includeCpuState");
         }
         Boolean withReports = (withDevices && !resumable) ? true : null;
-        return new Keeping(quiesce, !resumable, level, devices, withReports, withoutDisks, parent);
+        return new Keeping(quiesce, !resumable, level, devices, withReports, withoutDisks, parent, withoutVolumes);
     }
 }

@@ -1,0 +1,24 @@
+package dev.stardust.vm.actor;
+
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterMessage;
+import dev.stardust.cluster.protocol.ErrorCode;
+import java.util.Map;
+import org.apache.pekko.actor.typed.ActorRef;
+
+/**
+ * Asks a host whether it can read the secrets of a VM, which need not exist yet. Internal: not part of the supported API.
+ *
+ * @param files the path of each secret, by name
+ */
+public record SecretCheck(String vm, Map<String, String> files, ActorRef<VmReply> replyTo)
+        implements HostActor.Command, ClusterMessage {
+    void respond(GuestWork guests) {
+        guests.agents()
+                .checkSecrets(files)
+                .whenComplete((done, failure) -> replyTo.tell(
+                        failure == null
+                                ? VmReply.done(vm)
+                                : VmReply.failed(vm, ErrorCode.REFUSED, Causes.text(failure))));
+    }
+}
