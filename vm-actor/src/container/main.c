@@ -73,10 +73,12 @@ static _Noreturn void become_nspawn(int console, int listener, int setup) {
     dup2(setup, AGENT_SETUP);
     setenv("LISTEN_FDS", "2", 1);
     setenv("LISTEN_PID", "1", 1);
-    char **command = container.nspawn - 2; /* These two arguments have been parsed already. */
+    char **command = container.nspawn - 4; /* These four arguments have been parsed already. */
     command[0] = container.nspawn[0];
     command[1] = "--directory=" SKELETON;
     command[2] = text("--private-users=%u:%d", container.first_user, USER_IDS);
+    command[3] = "--bind=" IMAGE ":/image";
+    command[4] = "--bind=" MOUNTS ":/mounts";
     _exit(must(execv(command[0], command), "run %s", command[0]));
 }
 

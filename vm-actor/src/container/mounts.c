@@ -104,13 +104,16 @@ static void mount_overlay(const int *loops, int count) {
         strcat(options, text("%c%d", i == 0 ? '=' : ':', i));
     }
     must(handles_convert("0") ? 0 : -1, "convert the file handles that another kernel left on the root disk");
-    must(mount("overlay", new_directory(SKELETON "/image"), "overlay", MS_NODEV, options), "mount the overlay of the layers");
+    must(mount("overlay", IMAGE, "overlay", MS_NODEV, options), "mount the overlay of the layers");
 }
 
 static void create_skeleton(int agent) {
     must(mount("tmpfs", "/run", "tmpfs", MS_NOSUID, "mode=0755"), "mount a private /run");
     must(mount(NULL, "/run", NULL, MS_SHARED, NULL), "let later mounts reach the container");
+    new_directory(IMAGE);
+    new_directory(MOUNTS);
     new_directory(SKELETON);
+    new_directory(SKELETON "/image");
     new_directory(SKELETON "/mounts");
     /* systemd-nspawn requires /usr, and would create the others as writable for the container. */
     new_directory(SKELETON "/usr");
@@ -146,11 +149,11 @@ void mounts_create(struct container *container) {
     must(chdir("/run"), "enter /run");
     for (int i = 0; i < container->disk_count; i++) {
         struct disk *disk = &container->disks[i];
-        mount_disk(container, disk, i == 0 ? "disk" : text(SKELETON "/mounts/%s", disk->serial));
+        mount_disk(container, disk, i == 0 ? "disk" : text(MOUNTS "/%s", disk->serial));
     }
     for (int i = 0; i < container->directory_count; i++) {
         const struct directory *directory = &container->directories[i];
-        attach(directories[i], text(SKELETON "/mounts/%s", directory->tag), directory->read_only, directory->path);
+        attach(directories[i], text(MOUNTS "/%s", directory->tag), directory->read_only, directory->path);
     }
     mount_overlay(layers, container->layer_count);
     close(mapping);

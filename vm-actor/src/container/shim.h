@@ -19,6 +19,12 @@ enum { MAX_ITEMS = 128, USER_IDS = 65536 };
 
 /* The tree that systemd-nspawn starts in. The image is only a directory in it, so no privileged code follows its links. */
 #define SKELETON "/run/skeleton"
+/*
+ * The directories that receive the mounts while systemd-nspawn starts. Newer versions stop all propagation into the tree
+ * that they start in, but not into their bind mounts.
+ */
+#define IMAGE "/run/image"
+#define MOUNTS "/run/mounts"
 
 struct traffic {
     _Atomic uint64_t read_bytes, written_bytes;
@@ -92,7 +98,7 @@ int loop_of_layer(const char *path);
 
 /* Opens all sources, enters a new mount namespace and creates SKELETON. */
 void mounts_prepare(struct container *container);
-/* Mounts the image, the volumes and the host directories below SKELETON. */
+/* Mounts the image, the volumes and the host directories at IMAGE and below MOUNTS. */
 void mounts_create(struct container *container);
 /* Returns when all writes have reached the worker. */
 void mounts_release(struct container *container);
