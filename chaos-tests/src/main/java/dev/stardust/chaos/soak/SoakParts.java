@@ -30,7 +30,8 @@ final class SoakParts {
             new TestGroup("buckets", "chaos\\.s3\\..*"),
             new TestGroup("storage", "chaos\\.(store|tier|web|simulation)\\..*"),
             linux("systems", "Systems"),
-            linux("images", "(Ordinary|Published|Remote|Portable(Layers|Base)|Layer|Kernel).*"),
+            linux("servers", "OrdinaryServers|KernelChange"),
+            linux("images", "PublishedImages|RemoteImage|Portable(Layers|Base)"),
             linux("containers", "Container.*"),
             linux("encryption", "Encrypt.*|DiskFull"),
             linux("secure-boot", "SecureBoot"),
@@ -43,6 +44,7 @@ final class SoakParts {
             linux("density", "Portable(Dax|Sharing|Ksm|Pressure)"),
             linux("sleep", "Portable(Sleep|Upkeep|Fault)"),
             linux("disks", "Portable(Dedup|Volume|Folder)"),
+            linux("sequences", "PortableSequence"),
             linux("commands", "Everyday.*|Launcher|Readme|PortableApi"),
             linux("linux", ".*"),
             new TestGroup("other", ".*"));

@@ -37,7 +37,6 @@ record BackupRepository(Member member, String url) {
 
     /** Deletes a backup, and requests the garbage collection that frees its data. */
     void remove(String name) throws IOException {
-        register();
         if (member.buckets().state().entries().stream()
                 .anyMatch(entry -> entry.backup().equals(name))) {
             throw new ClusterException(

@@ -166,6 +166,7 @@ final class BucketRoutes {
                             + ": it belongs to another cluster. Once nothing needs that cluster's"
                             + " data, delete clusters/" + cluster + "/ with an S3 client");
         }
+        new BackupRepository(member, url).register(); // Garbage collection visits only the buckets in use.
         ScheduledBackups.remove(member, url, name);
         return new Named(name);
     }

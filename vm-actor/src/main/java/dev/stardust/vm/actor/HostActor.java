@@ -180,6 +180,8 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
 
     private record VmEnded(String vm) implements Command {}
 
+    private record NamesakeCleared(StartVm request, Throwable failure) implements Command {}
+
     private record Ready(Throwable failure) implements Command {}
 
     record HostedVm(ActorRef<VmCommand> actor, VmView view, VmRecord record) {}
@@ -261,7 +263,8 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
                 .onMessage(AttachBalloon.class, m -> handled(() -> changes.handle(m, vms.get(m.vm()))))
                 .onMessage(ReconfigureHandler.Finished.class, m -> handled(() -> changes.handle(m)))
                 .onMessage(VmCommand.Reconfigured.class, m -> forward(m.spec().name(), m, m.reply()))
-                .onMessage(StartVm.class, this::onStartVm)
+                .onMessage(StartVm.class, m -> onStartVm(m, false))
+                .onMessage(NamesakeCleared.class, this::onNamesakeCleared)
                 .onMessage(RunAs.class, this::onRunAs)
                 .onMessage(Act.class, this::onAct)
                 .onMessage(DeleteVolume.class, this::onDeleteVolume)
@@ -301,10 +304,20 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         return handled(() -> guestRequests.handle(m));
     }
 
-    private Behavior<Command> onStartVm(StartVm m) {
+    private Behavior<Command> onNamesakeCleared(NamesakeCleared m) {
+        StartVm start = m.request();
+        return m.failure() == null
+                ? onStartVm(start, true)
+                : handled(() ->
+                        start.replyTo().tell(VmReply.failed(start.vm(), ErrorCode.INTERNAL, Causes.text(m.failure()))));
+    }
+
+    private Behavior<Command> onStartVm(StartVm m, boolean namesakeCleared) {
         if (vms.containsKey(m.vm())) {
             m.replyTo()
                     .tell(VmReply.failed(m.vm(), ErrorCode.CONFLICT, "VM " + m.vm() + " already exists on this host"));
+        } else if (m.stopped() != null && ready && !namesakeCleared) {
+            getContext().pipeToSelf(host.clearNamesake(m.vm()), (done, failure) -> new NamesakeCleared(m, failure));
         } else if (m.stopped() != null && ready) {
             VmRecord record = VmRecord.stopped(m.spec(), m.epoch(), m.stopped());
             spawn(record, VmActor.resume(host, getContext().getSelf(), record, VmState.STOPPED, null));
