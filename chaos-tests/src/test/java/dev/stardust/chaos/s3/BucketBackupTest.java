@@ -163,12 +163,13 @@ class BucketBackupTest {
         cluster.operator.await("/events", "", "has expired");
         cluster.operator.type("cluster buckets detach " + url).refused(4, "schedule --off");
         cluster.out("cluster backups schedule --every 1d --keep-last 1 " + url);
+        cluster.out("cluster backup --to " + url); // Waits for a scheduled backup in progress.
         BucketCluster.await(
                 "one scheduled backup is left",
                 () -> cluster.operator
                                 .get("/cluster/backups?url=" + URLEncoder.encode(url, StandardCharsets.UTF_8))
                                 .size()
-                        == manual.size() + 1);
+                        == manual.size() + 2);
         assertTrue(cluster.out("cluster backups ls -q " + url).lines().toList().containsAll(manual));
         assertEquals(86_400, cluster.metric("backup_interval_seconds"));
         assertTrue(cluster.out("cluster backups schedule --off").startsWith("schedule  off"));
@@ -201,6 +202,26 @@ class BucketBackupTest {
             cluster.out("cluster restore --yes --from " + url);
             assertEquals("unflushed\nhush", cluster.operator.shell("db", "cat /file /run/secrets/k"));
             cluster.out("rm --force db");
+        }
+    }
+
+    @Test
+    @Tag("soak")
+    void aRunningVmThatBootedThroughABiosIsBackedUp() throws Exception {
+        String url = S3Server.shared().url(prefix);
+        try (BucketCluster cluster = new BucketCluster(directory.resolve("one"), 1)) {
+            cluster.importImage("kept", 2);
+            cluster.operator
+                    .with(
+                            "deploy",
+                            "{name: old, vms: [{name: bios, memory: 32MiB, boot: bios, cd: kept, image: kept}]}")
+                    .ok();
+            cluster.out("cluster backup --to " + url);
+            assertEquals(List.of("running"), cluster.states("bios"));
+            cluster.out("deployment rm --force old");
+            cluster.out("image rm kept");
+            cluster.out("cluster restore --yes --from " + url);
+            assertEquals(List.of("running"), cluster.states("bios"));
         }
     }
 

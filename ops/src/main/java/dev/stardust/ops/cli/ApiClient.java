@@ -307,15 +307,17 @@ public final class ApiClient {
         try {
             JsonNode error = JSON.readTree(body);
             if (error != null && error.hasNonNull("message")) {
-                return new CliException(
-                        CliException.exitCodeOf(error.path("code").asText()),
-                        error.get("message").asText());
+                String message = error.get("message").asText();
+                return status == HttpURLConnection.HTTP_UNAUTHORIZED
+                        ? CliException.ofRejectedToken(message)
+                        : new CliException(
+                                CliException.exitCodeOf(error.path("code").asText()), message);
             }
         } catch (IOException e) {
             // Not a Stardust error body, so report the HTTP status.
         }
         if (status == HttpURLConnection.HTTP_UNAUTHORIZED) {
-            return new CliException(CliException.REFUSED, WRONG_TOKEN);
+            return CliException.ofRejectedToken(WRONG_TOKEN);
         }
         return new CliException(
                 CliException.INTERNAL, "HTTP " + status + ": " + new String(body, StandardCharsets.UTF_8).strip());

@@ -16,6 +16,7 @@ public final class CliException extends RuntimeException {
     static final int REFUSED = 6;
 
     private final int exitCode;
+    private final boolean tokenRejected;
 
     CliException(int exitCode, String message) {
         this(exitCode, message, null);
@@ -23,8 +24,22 @@ public final class CliException extends RuntimeException {
 
     /** A non-null {@code cause} marks a connection failure, which may succeed on retry. */
     CliException(int exitCode, String message, IOException cause) {
+        this(exitCode, message, cause, false);
+    }
+
+    private CliException(int exitCode, String message, IOException cause, boolean tokenRejected) {
         super(message, cause);
         this.exitCode = exitCode;
+        this.tokenRejected = tokenRejected;
+    }
+
+    static CliException ofRejectedToken(String message) {
+        return new CliException(REFUSED, message, null, true);
+    }
+
+    /** Whether the request itself is wrong, so that repeating it cannot help. */
+    boolean isPermanent() {
+        return tokenRejected || exitCode == USAGE;
     }
 
     /** Whether the node was unreachable or the connection broke. */

@@ -102,7 +102,7 @@ final class EventsCommand implements Callable<Integer> {
                 }
                 return page;
             } catch (CliException e) {
-                if (e.exitCode() == CliException.USAGE) {
+                if (e.isPermanent()) {
                     throw e;
                 }
                 String problem =

@@ -86,6 +86,18 @@ class ScriptedNodeTest {
     }
 
     @Test
+    void followingEventsStopsWhenTheTokenIsRejected() throws IOException {
+        CliRun run = run(
+                "events -f",
+                event(1),
+                "401 {'code': 'REFUSED', 'message': 'wrong token'}",
+                "400 {'code': 'USAGE', 'message': 'asked again'}");
+
+        assertEquals(6, run.code(), run::toString);
+        assertTrue(run.err().contains("wrong token"), run::toString);
+    }
+
+    @Test
     void runInTheBackgroundPrintsOnlyTheNameOfACopy() throws IOException {
         String done = "200 {'job': 'j', 'state': 'done', 'result': {'vms': [{'name': 'b'}]}}";
         assertEquals(new CliRun(0, "b\n", ""), run("run -d --name b --from a-1", done, done));

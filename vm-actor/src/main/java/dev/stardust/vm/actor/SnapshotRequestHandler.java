@@ -40,14 +40,11 @@ final class SnapshotRequestHandler {
             return;
         }
         try {
-            if (machine.isPresent()) {
+            if (machine.isPresent() && m.how().savesState()) {
                 ResolvedSpec spec = vm.record().spec();
                 SaveRestrictions.requireSavableDisks(spec);
-                if (m.how().savesState()) {
-                    SaveRestrictions.requireSavableMemory(spec);
-                }
+                SaveRestrictions.requireSavableMemory(spec);
             }
-
         } catch (ClusterException e) {
             m.replyTo().tell(BaseSaver.Saved.failed(e.getMessage()));
             return;

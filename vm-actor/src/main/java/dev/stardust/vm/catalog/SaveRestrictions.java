@@ -37,7 +37,7 @@ public final class SaveRestrictions {
         requireNoFolders(vm);
     }
 
-    /** Refuses a VM that cannot even be paused to save its disks. */
+    /** Refuses a VM whose device state cannot be saved, and that no bundle can describe. */
     public static void requireSavableDisks(ResolvedSpec vm) {
         if (vm.boot().protocol() == BootSpec.Protocol.BIOS) {
             throw new ClusterException(
