@@ -115,6 +115,7 @@ vmm_tests() {
 # Runs the tests with Linux guests in the lane that gets here first.
 test_linux_guests_once() {
   mkdir "$LINUX_CLAIM" 2>/dev/null || return 0
+  local maven=("${maven[@]}" -Dordinary.tests.none=true) # The untagged classes of their package run in a later stage.
   timed "commands with Linux guests" test_part linux-portable
 }
 

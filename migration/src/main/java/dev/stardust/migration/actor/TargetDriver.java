@@ -66,11 +66,13 @@ final class TargetDriver {
                         throw new IllegalStateException(
                                 "host " + copies.self + " already has another copy of VM " + attempt.vm());
                     }
-                    return copies.offers
-                            .map(pages -> receiveWithPageReuse(pages, record, command))
-                            .orElseGet(() -> incoming(record, command)
-                                    .thenCompose(machine -> receive(machine, List.of(), false)));
+                    // First, because the offered pages are linked into the directory that this deletes.
+                    return copies.vmHost.clearNamesake(record.name());
                 })
+                .thenCompose(cleared -> copies.offers
+                        .map(pages -> receiveWithPageReuse(pages, record, command))
+                        .orElseGet(() ->
+                                incoming(record, command).thenCompose(machine -> receive(machine, List.of(), false))))
                 .thenApply(WorkerResult.Session::new);
     }
 
@@ -85,8 +87,7 @@ final class TargetDriver {
 
     private CompletionStage<RemoteMachine> incoming(VmRecord record, WorkerCommand.PrepareIncoming command) {
         return copies.vmHost
-                .clearNamesake(record.name())
-                .thenCompose(cleared -> copies.vmHost.save(record))
+                .save(record)
                 .thenCompose(saved -> copies.withVolumes(moving -> moving.arrives(record, command.spec())))
                 .thenCompose(
                         made -> copies.vmHost.incoming(record, MigrationTag.incoming(Json.write(command.attempt()))))
