@@ -214,6 +214,8 @@ class MonitoringTest {
         Set<String> selectors = matches(
                 "(stardust_\\w+(?:\\{(?!status)[^}]*})?)", Files.readString(Prometheus.EXAMPLES.resolve("alerts.yml")));
         selectors.remove(HOST_DEAD);
+        assertTrue(selectors.remove("stardust_backup_age_seconds"));
+        selectors.add("count(stardust_backup_age_seconds)"); // The age is NaN, because this cluster has no backup.
         selectors.forEach(prometheus::awaitData);
     }
 
