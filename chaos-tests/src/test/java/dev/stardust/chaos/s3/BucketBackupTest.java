@@ -312,7 +312,6 @@ class BucketBackupTest {
                 fresh.out("run --name idle --host new-1 --from idle-backup");
                 fresh.assertReads("idle", "cold", 8);
                 assertEquals(List.of("stopped", "stopped"), fresh.states("once", "shares"));
-                fresh.out("start writer");
                 assertEquals("asleep\n", fresh.operator.shell("writer", "cat /notes/file"));
                 fresh.out("rm --force writer");
                 fresh.out("run -d --name once --from once-backup");
