@@ -33,7 +33,7 @@ class ContainerClusterTest {
 
     @Test
     void drainAndFailoverRestartContainersOnHostsThatCanRunThem() throws Exception {
-        try (ContainerHosts hosts = new ContainerHosts()) {
+        try (ContainerHosts hosts = new ContainerHosts(1)) {
             Operator user = hosts.add("setpriv", "--bounding-set=-sys_admin")
                     .add(WITHOUT_MEMORY_CGROUP)
                     .add()
@@ -72,7 +72,7 @@ class ContainerClusterTest {
     @Test
     void hostWithoutNftablesKeepsNothingOfAFailedStartAndRestarts() throws Exception {
         Path directory = Files.createTempDirectory("stardust-path-");
-        try (ContainerHosts hosts = new ContainerHosts()) {
+        try (ContainerHosts hosts = new ContainerHosts(1)) {
             Path path = ContainerRequirements.pathWithout("nft", directory.resolve("bin"));
             Operator user = hosts.add("env", "PATH=" + path).start();
             String doctor = user.type("doctor --no-boot").out();
@@ -92,7 +92,7 @@ class ContainerClusterTest {
 
     @Test
     void vmDoesNotMigrateToAHostThatUsesItsPort() throws Exception {
-        try (ContainerHosts hosts = new ContainerHosts()) {
+        try (ContainerHosts hosts = new ContainerHosts(1)) {
             Operator user = hosts.add().add().start();
             user.out("run -d --name web -m 32MiB --host node-1 -p 8099:80");
             UnaryOperator<List<String>> onTarget = user.nodes().member("node-2").wrap();
@@ -115,7 +115,7 @@ class ContainerClusterTest {
 
     @Test
     void containerWithAHundredLayersRunsOnAnEncryptedHost(@TempDir Path directory) throws Exception {
-        try (ContainerHosts hosts = new ContainerHosts()) {
+        try (ContainerHosts hosts = new ContainerHosts(1)) {
             Path key =
                     Files.writeString(Files.createTempFile(directory, "master", ".key"), "0123456789abcdef".repeat(4));
             Operator user = hosts.add("sh", "-c", "exec \"$@\" --master-key-file \"$0\"", key.toString())

@@ -23,10 +23,14 @@ final class ContainerHosts implements AutoCloseable {
     private final LocalCluster nodes;
     private Shell shell;
 
-    /** Ends the test as "not run here" if this host cannot run containers. */
-    ContainerHosts() throws IOException {
+    /**
+     * Ends the test as "not run here" if this host cannot run containers.
+     *
+     * @param number selects the bridge and the subnet. Each test class needs its own, because two run at a time
+     */
+    ContainerHosts(int number) throws IOException {
         ContainerRequirements.assumeContainers();
-        network = Network.create("sdct", "10.216.0.");
+        network = Network.create("sdct" + number, "10.216." + number + ".");
         nodes = new LocalCluster(
                 Files.createTempDirectory("stardust-ct-"),
                 List.of("--memory-mib", "4096", "--hypervisor", "qemu", "--registry", "127.0.0.1:1"));

@@ -42,7 +42,7 @@ class ContainersTest {
     @BeforeEach
     void startOnce() throws Exception {
         if (hosts == null) {
-            hosts = new ContainerHosts();
+            hosts = new ContainerHosts(0);
             user = hosts.add().start();
         }
     }
