@@ -320,12 +320,14 @@ class UpkeepTest {
                 .ok();
         assertGuestRuns("kept", "node-1");
         Member target = cluster.nodes().member("node-2");
-        Path inTheWay = Files.createDirectories(target.data().resolve("records/kept/vm.json.new/in-the-way"));
+        // A directory would be removed first, as the leftover of an earlier VM with this name.
+        Path inTheWay = Files.createSymbolicLink(
+                Files.createDirectories(target.data().resolve("records")).resolve("kept"), Path.of("missing"));
         operator.type("migrate kept --to node-2").refused(6, "was not moved (ABORTED): target host node-2 ");
         LocalCluster.await(
                 "the target has removed the VM's record and directory",
                 Operator.LIMIT_MS,
-                () -> Files.notExists(inTheWay) && Files.notExists(target.vmFolder("kept")));
+                () -> !Files.isSymbolicLink(inTheWay) && Files.notExists(target.vmFolder("kept")));
         Instant before = Instant.now();
         int earlier = operator.out("logs kept").length();
         operator.out("migrate kept --to node-2");
