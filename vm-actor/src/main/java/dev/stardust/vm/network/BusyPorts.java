@@ -23,13 +23,21 @@ public enum BusyPorts {
 
     /** Returns why a host port cannot be opened on that address now, or empty if it is free. */
     public static Optional<String> probe(PortForward port, String address) {
-        try (NetworkChannel probe = port.isUdp()
-                ? DatagramChannel.open(StandardProtocolFamily.INET)
-                : ServerSocketChannel.open(StandardProtocolFamily.INET)) {
-            probe.bind(new InetSocketAddress(address, port.hostPort()));
+        try {
+            bindOnce(port.isUdp(), address, port.hostPort());
             return Optional.empty();
         } catch (IOException e) {
             return Optional.of(e.getMessage());
+        }
+    }
+
+    /** Opens a port, closes it again and returns its number. With the number 0, the kernel chooses a free port. */
+    public static int bindOnce(boolean udp, String address, int number) throws IOException {
+        try (NetworkChannel probe = udp
+                ? DatagramChannel.open(StandardProtocolFamily.INET)
+                : ServerSocketChannel.open(StandardProtocolFamily.INET)) {
+            probe.bind(new InetSocketAddress(address, number));
+            return ((InetSocketAddress) probe.getLocalAddress()).getPort();
         }
     }
 

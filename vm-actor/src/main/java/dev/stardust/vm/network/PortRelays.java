@@ -4,10 +4,6 @@ import dev.stardust.chunk.file.SealedJson;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.InetSocketAddress;
-import java.net.StandardProtocolFamily;
-import java.nio.channels.DatagramChannel;
-import java.nio.channels.NetworkChannel;
-import java.nio.channels.ServerSocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -143,12 +139,7 @@ public final class PortRelays {
     }
 
     private static int bind(Port port, int number) throws IOException {
-        try (NetworkChannel probe = port.published().isUdp()
-                ? DatagramChannel.open(StandardProtocolFamily.INET)
-                : ServerSocketChannel.open(StandardProtocolFamily.INET)) {
-            probe.bind(new InetSocketAddress(PortForward.RELAY_ADDRESS, number));
-            return ((InetSocketAddress) probe.getLocalAddress()).getPort();
-        }
+        return BusyPorts.bindOnce(port.published().isUdp(), PortForward.RELAY_ADDRESS, number);
     }
 
     /** Returns the ports that QEMU or passt must open for these published ports. */
