@@ -10,6 +10,7 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /** Makes the node of this machine run with the wanted options. Each step can be interrupted and repeated. */
 final class NodeStartup {
@@ -106,7 +107,16 @@ final class NodeStartup {
                         + ". Omit --bind and --port-base, or remove the other hosts with 'stardust node leave' first");
     }
 
+    /** Waits while the node creates a cluster, and returns whether it has become a member. */
+    boolean awaitMembership() throws IOException {
+        return await(client -> false).state().equals("member");
+    }
+
     private Nodes.Self await() throws IOException {
+        return await(NodeStartup::waitsForMajority);
+    }
+
+    private Nodes.Self await(Predicate<ApiClient> staysStarting) throws IOException {
         long deadlineNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_S);
         int rejections = 0;
         while (System.nanoTime() - deadlineNs < 0) {
@@ -119,7 +129,7 @@ final class NodeStartup {
             try {
                 ApiClient client = client(node);
                 Nodes.Self self = client.ask(Nodes.SELF, null);
-                if (!self.state().equals("starting") || waitsForMajority(client)) {
+                if (!self.state().equals("starting") || staysStarting.test(client)) {
                     return self;
                 }
             } catch (CliException e) {

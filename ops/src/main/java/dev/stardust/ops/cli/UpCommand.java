@@ -106,7 +106,9 @@ final class UpCommand implements Callable<Integer> {
             try {
                 client().ask(Nodes.INIT, null);
             } catch (CliException e) {
-                if (e.exitCode() != CliException.CONFLICT) { // Another user of the service was faster.
+                // Another user of the service was faster, or a slow node is still creating the cluster.
+                boolean continues = e.exitCode() == CliException.CONFLICT || e.exitCode() == CliException.TIMEOUT;
+                if (!continues || !startup.awaitMembership()) {
                     throw e;
                 }
             }
