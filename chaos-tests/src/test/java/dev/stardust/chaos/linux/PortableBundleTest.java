@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.hypervisor.libc.JvmOptions;
@@ -14,6 +16,7 @@ import dev.stardust.vm.bundle.BundleFile;
 import dev.stardust.vm.bundle.BundleWriter;
 import dev.stardust.vm.bundle.ChunkBatch;
 import dev.stardust.vm.bundle.PackedVm;
+import dev.stardust.vm.catalog.Json;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -146,12 +149,14 @@ class PortableBundleTest {
                 .ok();
         pair.remove("unfit");
 
-        // A machine with two CPUs cannot restore the state of one CPU.
+        // A machine with two CPUs and no hotplug slots cannot restore the saved state.
         Path other = folder.resolve("other.smolmachine");
         char[] word = "open sesame".toCharArray();
         try (BundleFile bundle = BundleFile.open(file)) {
             BundleContents contents = bundle.contents(bundle.key(word));
-            PackedVm vm = PackedVm.ofJson(contents.vm().json().replace("\"count\":1", "\"count\":2"), file);
+            JsonNode packed = Json.read(contents.vm().json().replace("\"count\":1", "\"count\":2"), JsonNode.class);
+            ((ObjectNode) packed.findParent("hardware")).remove("hardware");
+            PackedVm vm = PackedVm.ofJson(packed.toString(), file);
             BundleWriter.write(
                     other,
                     vm,
