@@ -56,17 +56,7 @@ class PortableStateTest {
 
     @Test
     @Timeout(1800)
-    void busyRedisStaysConsistentOverManyRounds(PortableNodes pair) throws Exception {
-        saveAndGoOn(pair, ROUNDS);
-    }
-
-    @Test
-    @Timeout(900)
     void busyRedisStaysConsistentThroughRandomSnapshotOperations(PortableNodes pair) throws Exception {
-        saveAndGoOn(pair, 10);
-    }
-
-    private static void saveAndGoOn(PortableNodes pair, int rounds) throws Exception {
         Cli cli = pair.cli();
         pair.run("-d", "--memory", "160MiB", "--name", "keys", pair.debian(), "bash", "-c", STORE)
                 .ok();
@@ -76,7 +66,7 @@ class PortableStateTest {
         String history = "";
         pair.shell("keys", CHECKED + "true");
         String read = CHECKED + "cmp /root/history /run/history && cat /root/history";
-        for (int round = 0; round < rounds; round++) {
+        for (int round = 0; round < ROUNDS; round++) {
             pair.shell("keys", "echo " + round + " | tee -a /root/history /run/history");
             history += round + "\n";
             histories.put(cli.run("snapshot", "create", "keys").ok().out().strip(), history);
