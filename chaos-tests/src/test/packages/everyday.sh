@@ -48,14 +48,16 @@ only_vm() {
 only_container() {
   is "$(uname -r)" stardust exec web uname -r
   prints /stardust-containers- cat "/proc/$(pgrep -nx systemd-nspawn)/cgroup"
-  # A container around this system may lack the controllers.
-  [ "$system" != systemd-nspawn ] || return 0
+}
+
+# A container around this system may lack the controllers, so only machine.sh runs this.
+limits() {
+  stardust run --runtime container --memory 128MiB -d --name web box sleep 100000
   has_limits
   systemctl daemon-reload
   systemctl stop stardust
   systemctl daemon-reexec
   has_limits
-  systemctl start stardust
   ok "container: has its limits after an unattended boot, and keeps them while systemd reloads and the node is stopped"
 }
 
@@ -99,17 +101,17 @@ stardust up --no-image
 ok "$(stardust --version) runs with $(systemctl --version | head -n 1) on cgroup v2"
 
 load_box
-everyday container
-# VMs inside an emulated machine would take too long.
 if [ "$system" = systemd-nspawn ]; then
+  everyday container
   kernel=$(basename /boot/vmlinuz-* | cut -d- -f2-)
   stardust up
   shell_works stardust run -it busybox sh
   ok "up, and a shell in a VM"
   everyday vm
+  systemctl stop stardust
+  eventually is "" systemctl list-units --no-legend 'stardust-containers-*'
+  ok "the containers' scopes are gone after the node has stopped"
+else
+  limits # The other commands would take too long in an emulated machine.
 fi
-
-systemctl stop stardust
-eventually is "" systemctl list-units --no-legend 'stardust-containers-*'
-ok "the containers' scopes are gone after the node has stopped"
 echo "walk finished"
