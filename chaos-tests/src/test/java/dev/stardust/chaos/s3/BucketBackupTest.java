@@ -4,17 +4,21 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.linux.ContainerRequirements;
 import dev.stardust.chaos.linux.DaxImage;
 import dev.stardust.chaos.s3.FaultProxy.Fault;
+import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.resource.Buckets;
 import java.io.RandomAccessFile;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -198,10 +202,25 @@ class BucketBackupTest {
                 assertRefused(
                         "cannot read secret k", cluster.operator.type("cluster restore " + option + " --from " + url));
             }
+            assertOverlappingRestoresFail(cluster, url);
             Files.writeString(secret, "hush");
             cluster.out("cluster restore --yes --from " + url);
             assertEquals("unflushed\nhush", cluster.operator.shell("db", "cat /file /run/secrets/k"));
             cluster.out("rm --force db");
+        }
+    }
+
+    /** Each request finds the VM of an earlier one, until that VM has started and turns out to lack its secret. */
+    private static void assertOverlappingRestoresFail(BucketCluster cluster, String url) {
+        ApiClient api = cluster.nodes.client(cluster.operator.at());
+        List<String> jobs = new ArrayList<>();
+        BucketCluster.await("the first restore has ended", () -> {
+            JsonNode job = api.post(Buckets.RESTORE.path(), Map.of("url", url, "confirmed", true));
+            jobs.add("/jobs/" + job.path("job").asText());
+            return api.get(jobs.get(0)).path("state").asText().equals("failed");
+        });
+        for (String job : jobs) {
+            cluster.operator.await(job, "message", "cannot read secret k");
         }
     }
 

@@ -42,6 +42,7 @@ final class BucketRoutes {
     private static final int MAX_KEPT = 500;
 
     private final Supplier<Member> node;
+    private final ExclusiveRestore restores = new ExclusiveRestore();
 
     BucketRoutes(Supplier<Member> node) {
         this.node = node;
@@ -192,8 +193,11 @@ final class BucketRoutes {
         if (!request.confirmed()) {
             return restorer.preview(request.check() ? new RestoreChecks(member).ofData(store, backup) : List.of());
         }
-        Buckets.RestoreResult result = restorer.run();
-        member.keepers().events().add("cluster", "", "backup " + listed.name() + " was restored from " + url);
+        Buckets.RestoreResult result = restores.run(member, listed.name(), () -> {
+            Buckets.RestoreResult restored = restorer.run();
+            member.keepers().events().add("cluster", "", "backup " + listed.name() + " was restored from " + url);
+            return restored;
+        });
         if (request.download()) {
             member.buckets().download(source, job::progress);
         }

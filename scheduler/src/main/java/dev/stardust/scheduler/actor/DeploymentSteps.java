@@ -295,9 +295,10 @@ final class DeploymentSteps {
                             ? " changed VMs have their previous settings again"
                             : " changed VMs were started with their previous settings");
         }
-        return steps.stream().allMatch(step -> step.change().kind() == VmChange.Kind.NEW)
-                ? "\nall new VMs were removed"
-                : "\nany new VMs were removed, and the existing VMs are unchanged";
+        if (steps.stream().allMatch(step -> step.change().kind() == VmChange.Kind.NEW)) {
+            return steps.size() == 1 ? "\nthe new VM was removed" : "\nall new VMs were removed";
+        }
+        return "\nany new VMs were removed, and the existing VMs are unchanged";
     }
 
     boolean ended() {
