@@ -41,7 +41,7 @@ class ImageConfigurationTest {
 
     @AfterEach
     void cleanUp(PortableNodes pair) throws Exception {
-        pair.cli().run("rm", "--force", "config-vm");
+        pair.cli().run("rm", "--force", "config-vm", "config-clone");
         for (String image : pair.images()) {
             if (image.startsWith("config-")) {
                 pair.cli().run("image", "rm", image).ok();
@@ -80,6 +80,11 @@ class ImageConfigurationTest {
         assertEquals(JSON.readTree(CONFIG), committed.path("config"));
         assertEquals(List.of("changed"), committed.path("history").findValuesAsText("comment"));
         assertEquals(2, committed.path("history").size(), "one step for each layer");
+
+        cli(pair, "clone config-vm --name config-clone");
+        pair.awaitState("config-clone", "stopped");
+        cli(pair, "commit config-clone config-e");
+        assertEquals(JSON.readTree(CONFIG), saved(pair, "config-e").path("config"));
 
         Path site = directory.resolve("site");
         cli(pair, "image push config-b " + site);

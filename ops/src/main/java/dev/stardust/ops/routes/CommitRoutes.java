@@ -35,7 +35,6 @@ import java.io.IOException;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -110,13 +109,10 @@ final class CommitRoutes {
 
     private ImageRoutes.Stored store(Picture picture, ResolvedSpec vm, ResolvedSpec.Disk saved, Images.Commit request)
             throws IOException {
-        String origin = vm.disks().get(0).origin();
-        Optional<ImageEntry> parent = picture.all(Kind.IMAGES).values().stream()
-                .filter(image -> image.manifests().contains(origin))
-                .max(Comparator.comparing(image -> sharedSettings(vm.workload(), image)));
         ChunkTier chunks = node.get().chunks().tier();
         try (TempDirectory work = TempDirectory.create(settings)) {
             Manifest disk = ManifestStore.read(ChunkId.ofHex(saved.manifest()), chunks);
+            Optional<ImageEntry> parent = ParentImage.of(picture, vm, disk, chunks);
             LayerCommit commit = new LayerCommit(chunks, LayerChoice.knownLayers(picture, chunks), work.path());
             // An origin that is not an image may be an earlier state of the VM, with files that were deleted since.
             Manifest image = parent.isEmpty()
@@ -159,17 +155,6 @@ final class CommitRoutes {
             throw new ClusterException(
                     ErrorCode.REFUSED, "cannot commit VM " + vm.name() + ": " + Names.printable(e.getMessage()), e);
         }
-    }
-
-    /** Images with the same files can differ in their configuration, and a VM does not record its image's name. */
-    private static long sharedSettings(Workload vm, ImageEntry image) {
-        Workload own = image.boot() == null ? null : image.boot().workload();
-        return own == null
-                ? 0
-                : own.variables().entrySet().stream()
-                                .filter(vm.variables().entrySet()::contains)
-                                .count()
-                        + (own.command().equals(vm.command()) ? 1 : 0);
     }
 
     /**
