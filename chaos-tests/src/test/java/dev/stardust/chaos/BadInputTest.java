@@ -152,6 +152,8 @@ class BadInputTest {
 
     @Test
     void wrongUseOfTheCommandLineIsExplained() throws IOException, InterruptedException {
+        cli.run("job", "inspect", "").refused(3, "a name or id is empty");
+        cli.run("inspect", "").refused(3, "a name or id is empty");
         cli.run("ps", "--nod", "x").refused(USAGE, "--nod", "try: stardust ps --help");
         cli.run("pss").refused(USAGE, "pss");
         cli.run("migrate", "x").refused(USAGE, "--to");

@@ -110,6 +110,11 @@ public final class ApiClient {
     <Q> JsonNode tree(Operation<Q, ?> operation, Q body, String query, String... words) {
         String path = operation.path();
         for (String word : words) {
+            if (word.isEmpty() && path.contains("{")) { // The path would name the whole collection.
+                throw new CliException(
+                        CliException.NOT_FOUND,
+                        "a name or id is empty: check the arguments, and any shell variables in them");
+            }
             path = path.replaceFirst("\\{\\w+}", Matcher.quoteReplacement(escape(word)));
         }
         path += query.isEmpty() ? "" : "?" + query;
