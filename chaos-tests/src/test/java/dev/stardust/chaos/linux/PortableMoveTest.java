@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -100,6 +101,12 @@ class PortableMoveTest {
         Path delta = pair.first().vmFolder(VM).resolve("disk-0.delta");
         killNodeDuring(() -> delta.toFile().length() > 11L << 30, "update", VM, "--disk-size", "11GiB");
         pair.shell(VM, "for i in $(seq 60); do grep -q 23068672 /sys/block/vda/size && exit; sleep 1; done; false");
+        // The VM is busy until the leader has recorded the end of the interrupted change.
+        long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(PortableNodes.LIMIT_MS);
+        while (pair.cli().runLong("update", VM, "--disk-size", "11GiB").code() == 4
+                && System.nanoTime() - deadlineNs < 0) {
+            Thread.sleep(500);
+        }
         change("update", VM, "--disk-size", "11GiB");
         migrate(pair.second());
         String sum = pair.shell(VM, "md5sum /a");
