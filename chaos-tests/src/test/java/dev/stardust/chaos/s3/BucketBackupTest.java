@@ -215,8 +215,10 @@ class BucketBackupTest {
         ApiClient api = cluster.nodes.client(cluster.operator.at());
         List<String> jobs = new ArrayList<>();
         BucketCluster.await("the first restore has ended", () -> {
-            JsonNode job = api.post(Buckets.RESTORE.path(), Map.of("url", url, "confirmed", true));
-            jobs.add("/jobs/" + job.path("job").asText());
+            if (jobs.size() < 100) { // A node keeps a limited number of jobs.
+                JsonNode job = api.post(Buckets.RESTORE.path(), Map.of("url", url, "confirmed", true));
+                jobs.add("/jobs/" + job.path("job").asText());
+            }
             return api.get(jobs.get(0)).path("state").asText().equals("failed");
         });
         for (String job : jobs) {

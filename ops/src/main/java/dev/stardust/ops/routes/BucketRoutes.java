@@ -193,7 +193,7 @@ final class BucketRoutes {
         if (!request.confirmed()) {
             return restorer.preview(request.check() ? new RestoreChecks(member).ofData(store, backup) : List.of());
         }
-        Buckets.RestoreResult result = restores.run(member, listed.name(), () -> {
+        Buckets.RestoreResult result = restores.run(member, source, () -> {
             Buckets.RestoreResult restored = restorer.run();
             member.keepers().events().add("cluster", "", "backup " + listed.name() + " was restored from " + url);
             return restored;
