@@ -10,6 +10,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.hypervisor.libc.JvmOptions;
+import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.vm.bundle.BundleContents;
 import dev.stardust.vm.bundle.BundleFile;
@@ -149,13 +150,13 @@ class PortableBundleTest {
                 .ok();
         pair.remove("unfit");
 
-        // A machine with two CPUs and no hotplug slots cannot restore the saved state.
+        // A machine with two CPUs and its disk in another slot cannot restore the saved state.
         Path other = folder.resolve("other.smolmachine");
         char[] word = "open sesame".toCharArray();
         try (BundleFile bundle = BundleFile.open(file)) {
             BundleContents contents = bundle.contents(bundle.key(word));
             JsonNode packed = Json.read(contents.vm().json().replace("\"count\":1", "\"count\":2"), JsonNode.class);
-            ((ObjectNode) packed.findParent("hardware")).remove("hardware");
+            ((ObjectNode) packed.findValue("slots")).put("disk-0", MachineLayout.SLOTS - 1);
             PackedVm vm = PackedVm.ofJson(packed.toString(), file);
             BundleWriter.write(
                     other,
