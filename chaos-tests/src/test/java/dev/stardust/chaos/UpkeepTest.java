@@ -320,7 +320,7 @@ class UpkeepTest {
                 .ok();
         assertGuestRuns("kept", "node-1");
         Member target = cluster.nodes().member("node-2");
-        // A directory would be removed first, as the leftover of an earlier VM with this name.
+        // The target would remove a directory as a namesake's leftover, but it does not notice a dangling link.
         Path inTheWay = Files.createSymbolicLink(
                 Files.createDirectories(target.data().resolve("records")).resolve("kept"), Path.of("missing"));
         operator.type("migrate kept --to node-2").refused(6, "was not moved (ABORTED): target host node-2 ");

@@ -86,6 +86,9 @@ final class ImageRun {
 
     /** Fails if the name is taken, so that an unrelated VM is never attached to or removed. */
     private void requireNew() {
+        if (name.isEmpty()) {
+            throw new CliException(CliException.USAGE, "--name is empty: give a name, or omit the option");
+        }
         try {
             client.get("/vms/" + ApiClient.escape(name));
         } catch (CliException e) {

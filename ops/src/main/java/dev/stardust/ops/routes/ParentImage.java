@@ -16,9 +16,13 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Finds the image from which a VM's root disk descends. */
 final class ParentImage {
+    private static final Logger LOG = LoggerFactory.getLogger(ParentImage.class);
+
     private ParentImage() {}
 
     /** Returns empty if the cluster no longer has the image. {@code disk} is the VM's root disk. Blocks. */
@@ -48,7 +52,9 @@ final class ParentImage {
             return LayerTable.read(ManifestStore.read(ChunkId.ofHex(image.manifest()), chunks), chunks)
                     .map(LayerTable::layers);
         } catch (IOException e) {
-            return Optional.empty(); // A damaged image must not block the commit of another image's VM.
+            // A damaged image must not block the commit of another image's VM.
+            LOG.warn("cannot read the layers of the image with manifest {}: {}", image.manifest(), e.getMessage());
+            return Optional.empty();
         }
     }
 

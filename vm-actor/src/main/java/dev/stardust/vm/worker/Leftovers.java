@@ -68,7 +68,6 @@ public record Leftovers(Path data) {
         for (Path path : entries()) {
             try {
                 FileTree.delete(path);
-                Files.deleteIfExists(path); // A dangling link.
             } catch (IOException e) {
                 LOG.warn("cannot delete the unused {}: {}", path, e.toString());
             }
