@@ -131,6 +131,7 @@ class PortableBundleTest {
 
     @Test
     @Tag("soak")
+    @Timeout(600)
     void incompatibleMemoryFallsBackToABootWithANotice() throws Exception {
         Path file = folder.resolve("unfit.smolmachine");
         Path password = Files.writeString(folder.resolve("password"), "open sesame\n");
