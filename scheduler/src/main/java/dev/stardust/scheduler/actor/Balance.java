@@ -175,8 +175,7 @@ public record Balance(HostDesk hosts) {
                         if (!nat.isEmpty() && !devices.hasNoConnections()) {
                             throw stays("it may have network connections that a migration would break");
                         }
-                        return new Candidate(
-                                Demand.of(picture, vm, view.hypervisor().split("/", 2)[0]), host, devices.ownBytes());
+                        return new Candidate(Demand.of(picture, vm, view.hypervisorName()), host, devices.ownBytes());
                     });
         });
     }

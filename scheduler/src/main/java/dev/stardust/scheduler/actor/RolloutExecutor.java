@@ -318,7 +318,7 @@ final class RolloutExecutor {
                             if (reply.disks() != null) {
                                 return notResized(reply);
                             }
-                            if (reply.ok() || reply.code() == ErrorCode.INTERNAL) {
+                            if (reply.ok() || reply.startWasTried()) {
                                 return confirmed(picture, reply); // The host has the spec, also if the start failed.
                             }
                             if (reply.code() == ErrorCode.NOT_FOUND && !moved) {

@@ -128,11 +128,7 @@ public final class DrainPlan {
     private static Demand demand(Picture picture, VmView view) {
         VmEntry vm = picture.vms().get(view.name());
         return Demand.of(
-                picture,
-                vm,
-                isStopped(view) || movesByRestart(vm)
-                        ? vm.spec().needs()
-                        : view.hypervisor().split("/", 2)[0]);
+                picture, vm, isStopped(view) || movesByRestart(vm) ? vm.spec().needs() : view.hypervisorName());
     }
 
     /** Whether a VM cannot migrate live, so that a drain stops it and starts it on the target with its disks. */

@@ -1,6 +1,7 @@
 package dev.stardust.scheduler.pressure;
 
 import dev.stardust.vm.actor.PressureRequest;
+import dev.stardust.vm.actor.ReasonCode;
 import dev.stardust.vm.actor.SleepRequest;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
@@ -82,8 +83,8 @@ final class GuestSurvey {
                     view.in(VmState.OUTGOING) || picture.goingTo(view.name()).isPresent();
             return Optional.of(leaves ? Guest.State.MIGRATING : Guest.State.RUNNING);
         }
-        boolean waits = view.reason().equals(Remedies.WAITING);
-        if (view.in(VmState.SLEEPING) && (waits || view.reason().equals(Remedies.IDLE))) {
+        boolean waits = view.reasonCode() == ReasonCode.WAITING_FOR_MEMORY;
+        if (view.in(VmState.SLEEPING) && (waits || view.reasonCode() == ReasonCode.IDLE_UNDER_PRESSURE)) {
             return Optional.of(waits ? Guest.State.WAITING : Guest.State.IDLE_ASLEEP);
         }
         return waits && view.in(VmState.PAUSED) ? Optional.of(Guest.State.PAUSED) : Optional.empty();

@@ -111,7 +111,7 @@ final class GuestTracker {
         String vm = view.name();
         if (HostActor.isExecutingHere(view)) {
             Hypervisor hypervisor = Stream.of(Hypervisor.values())
-                    .filter(known -> view.hypervisor().startsWith(known.label()))
+                    .filter(known -> known.label().equals(view.hypervisorName()))
                     .findFirst()
                     .orElse(Hypervisor.AUTO);
             GuestAddresses assigned = host.network(vm).addresses();

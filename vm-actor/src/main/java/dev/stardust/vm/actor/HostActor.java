@@ -566,7 +566,9 @@ public final class HostActor extends AbstractBehavior<HostActor.Command> {
         if (kept != null && kept.record().epoch() <= m.machine().epoch()) {
             kept.actor()
                     .tell(new VmCommand.MachineReport(
-                            m.machine().phase(), m.machine().reason()));
+                            m.machine().phase(),
+                            m.machine().reason(),
+                            m.machine().cause()));
         }
         return this;
     }

@@ -1,6 +1,5 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.Rules;
 import java.util.OptionalLong;
@@ -45,7 +44,7 @@ final class RestartPolicy {
     /** Returns the note on the next restart for the VM's status; may be empty. */
     static String describe(Rules rules, VmRecord vm, String boot) {
         OptionalLong delay = delayMs(rules, vm, boot);
-        // 'stardust kill', also of older versions, detects a pending restart by the words " follows after ".
+        // 'stardust kill' of older versions detects a pending restart by the words " follows after ".
         if (delay.isPresent() && vm.wasStoppedFor(StopCause.Kind.DRAIN)) {
             return "a restart follows after 'stardust node ready'";
         }
@@ -65,6 +64,6 @@ final class RestartPolicy {
     private static boolean hasFailed(VmRecord vm) {
         return vm.state() == VmState.FAILED
                 || (vm.exitCode() != null && vm.exitCode() != 0)
-                || MachineStatus.RESET.equals(vm.reason());
+                || vm.reasonCode() == ReasonCode.GUEST_RESET;
     }
 }

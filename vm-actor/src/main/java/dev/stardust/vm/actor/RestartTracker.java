@@ -1,6 +1,5 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.util.OptionalLong;
@@ -40,8 +39,8 @@ final class RestartTracker {
     }
 
     /** Notes that the guest has powered off or reset by itself. */
-    void guestEnded(String reason) {
-        reboots = answered && MachineStatus.RESET.equals(reason);
+    void guestEnded(ReasonCode reason) {
+        reboots = answered && reason == ReasonCode.GUEST_RESET;
     }
 
     boolean startedAutomatically() {
@@ -147,6 +146,9 @@ final class RestartTracker {
                 record.exitCode(),
                 isToRun(record, state),
                 record.restarts(),
-                record.spec().id());
+                record.spec().id(),
+                state.rests() && !reboots(record) && delayMs(record).isPresent()
+                        ? ReasonCode.RESTART_PENDING
+                        : record.reasonCode());
     }
 }

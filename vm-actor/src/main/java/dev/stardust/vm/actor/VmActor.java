@@ -1,6 +1,6 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.hypervisor.machine.MachineStatus;
+import dev.stardust.hypervisor.machine.EndCause;
 import dev.stardust.vm.actor.VmCommand.Apply;
 import dev.stardust.vm.actor.VmCommand.Booted;
 import dev.stardust.vm.actor.VmCommand.Deleted;
@@ -20,7 +20,6 @@ import dev.stardust.vm.guest.GuestStatus;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
@@ -83,7 +82,7 @@ final class VmActor extends AbstractBehavior<VmCommand> {
                 .onMessage(Booted.class, by(m -> vm.onBooted(m).ifPresent(this::onMachineReport)))
                 .onMessage(VmCommand.Woke.class, by(vm::onWoke))
                 .onMessage(VmCommand.Inspect.class, by(m -> m.reply()
-                        .accept(vm.record().in(vm.state(), vm.record().reason()))))
+                        .accept(vm.record().in(vm.state()))))
                 .onMessage(VmCommand.Reconfigured.class, by(vm::onReconfigured))
                 .onMessage(GracePeriodExpired.class, by(vm::onGracePeriodExpired))
                 .onMessage(Outcome.class, m -> m.life() == vm.life(), by(m -> vm.apply(m.event(), reply -> {})))
@@ -157,35 +156,37 @@ final class VmActor extends AbstractBehavior<VmCommand> {
             return;
         }
         switch (told.phase()) {
-            case ENDED -> ended(told.reason());
-            case FAILED -> failed(told.reason());
+            case ENDED -> ended(told);
+            case FAILED -> failed(told);
             case RUNNING, PAUSED -> vm.updateReason(told.reason());
             case CREATED -> {}
         }
     }
 
     /** After a panic Linux resets the machine, and the reason appears only in the serial log. */
-    private void ended(String reason) {
-        CompletionStage<Optional<String>> problem = host.panic(vm.record().name())
+    private void ended(MachineReport report) {
+        VmEvent ended = new VmEvent.GuestEnded(report.reason(), ReasonCode.of(report.cause()));
+        vm.applyLater(host.panic(vm.record().name())
                 .exceptionally(failure -> Optional.empty())
-                .thenCombine(host.saveMemory(vm.record().name()), (panic, unsaved) -> panic.map(
-                                text -> "kernel panic in the guest: " + text
-                                        + unsaved.map("; "::concat).orElse(""))
-                        .or(() -> unsaved));
-        vm.applyLater(problem, new VmEvent.GuestEnded(reason));
+                .thenCombine(
+                        host.saveMemory(vm.record().name()),
+                        (panic, unsaved) -> panic.isPresent()
+                                ? failure("kernel panic in the guest: " + panic.get(), unsaved)
+                                : VmTransitions.ifSaved(ended, unsaved)));
     }
 
-    private void failed(String reason) {
-        VmEvent event = new VmEvent.MachineFailed(reason);
+    private void failed(MachineReport report) {
         if (vm.record().spec().extras().persistentMemory() == null) {
-            vm.apply(event, reply -> {});
+            vm.apply(new VmEvent.MachineFailed(report.reason()), reply -> {});
         } else {
-            vm.applyLater(
-                    host.saveMemory(vm.record().name())
-                            .thenApply(unsaved -> unsaved.filter(text -> reason.equals(MachineStatus.PANIC))
-                                    .map(text -> reason + "; " + text)),
-                    event);
+            vm.applyLater(host.saveMemory(vm.record().name())
+                    .thenApply(unsaved ->
+                            failure(report.reason(), report.cause() == EndCause.PANIC ? unsaved : Optional.empty())));
         }
+    }
+
+    private static VmEvent failure(String reason, Optional<String> unsaved) {
+        return new VmEvent.MachineFailed(reason + unsaved.map("; "::concat).orElse(""));
     }
 
     private Behavior<VmCommand> onDeleted(Deleted deleted) {

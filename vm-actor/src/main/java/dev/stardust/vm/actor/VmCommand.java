@@ -2,6 +2,7 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.hypervisor.machine.EndCause;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SpecChange;
@@ -24,7 +25,7 @@ sealed interface VmCommand {
     }
 
     /** The worker has reported the machine's status. */
-    record MachineReport(MachineStatus.Phase phase, String reason) implements VmCommand {}
+    record MachineReport(MachineStatus.Phase phase, String reason, EndCause cause) implements VmCommand {}
 
     /** Makes the VM run with this spec, whatever its current state. */
     record RunAs(ResolvedSpec spec, boolean freshDisks, boolean anew, Consumer<VmReply> reply) implements VmCommand {

@@ -2,6 +2,11 @@ package dev.stardust.vm.actor;
 
 /** An event in the lifecycle of a VM on one host. Each transition of {@link VmLifecycle} is caused by one. */
 public sealed interface VmEvent {
+    /** Returns the code of the event's reason. Internal: not part of the supported API. */
+    default ReasonCode reasonCode() {
+        return ReasonCode.OTHER;
+    }
+
     /** The machine is running. */
     record Started() implements VmEvent {}
 
@@ -34,13 +39,21 @@ public sealed interface VmEvent {
     record RemoveRequested() implements VmEvent {}
 
     /** The guest has powered off or reset by itself. */
-    record GuestEnded(String reason) implements VmEvent {}
+    record GuestEnded(String reason, ReasonCode reasonCode) implements VmEvent {
+        public GuestEnded(String reason) {
+            this(reason, ReasonCode.OTHER);
+        }
+    }
 
     /** The VM's main command has exited or could not be started. */
     record CommandEnded(String reason, int code) implements VmEvent {}
 
     /** The machine or its worker process has failed. */
-    record MachineFailed(String reason) implements VmEvent {}
+    record MachineFailed(String reason, ReasonCode reasonCode) implements VmEvent {
+        public MachineFailed(String reason) {
+            this(reason, ReasonCode.OTHER);
+        }
+    }
 
     /** A migration to another host has started. */
     record OutgoingBegun(String attempt) implements VmEvent {}
@@ -58,10 +71,18 @@ public sealed interface VmEvent {
     record IncomingAborted() implements VmEvent {}
 
     /** The guest is about to be paused. */
-    record Paused(String reason) implements VmEvent {}
+    record Paused(String reason, ReasonCode reasonCode) implements VmEvent {
+        public Paused(String reason) {
+            this(reason, LegacyReasons.code(reason));
+        }
+    }
 
     /** The guest was saved to disk. */
-    record FellAsleep(String reason) implements VmEvent {}
+    record FellAsleep(String reason, ReasonCode reasonCode) implements VmEvent {
+        public FellAsleep(String reason) {
+            this(reason, LegacyReasons.code(reason));
+        }
+    }
 
     /** A paused or sleeping guest runs again. */
     record Resumed() implements VmEvent {}

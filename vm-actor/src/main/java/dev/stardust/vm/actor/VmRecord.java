@@ -19,6 +19,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
  * @param restarts the number of consecutive automatic restarts
  * @param stopCause who or what stopped the VM since its last start; null if nothing did, or in a record of an older
  *     version
+ * @param reasonCode the code of {@code reason}
  */
 public record VmRecord(
         String name,
@@ -31,7 +32,8 @@ public record VmRecord(
         Integer exitCode,
         String stoppedIn,
         int restarts,
-        StopCause stopCause) {
+        StopCause stopCause,
+        ReasonCode reasonCode) {
     static final String KIND = "stardust-vm";
     static final int VERSION = 1;
 
@@ -42,6 +44,10 @@ public record VmRecord(
      * @param bootId the host's boot id when the migration began
      */
     public record Arrival(String attempt, String bootId) {}
+
+    public VmRecord {
+        reasonCode = reasonCode == null ? LegacyReasons.code(reason) : reasonCode;
+    }
 
     /** Creates a record without a stop cause. */
     public VmRecord(
@@ -55,7 +61,7 @@ public record VmRecord(
             Integer exitCode,
             String stoppedIn,
             int restarts) {
-        this(name, spec, epoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts, null);
+        this(name, spec, epoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts, null, null);
     }
 
     /** Creates the record of a VM that was never stopped or restarted. */
@@ -90,6 +96,15 @@ public record VmRecord(
 
     /** Returns a copy with another state and reason. */
     public VmRecord in(VmState newState, String newReason) {
+        return in(newState, newReason, null);
+    }
+
+    /** Returns a copy with another state and the same reason. */
+    VmRecord in(VmState newState) {
+        return in(newState, reason, reasonCode);
+    }
+
+    VmRecord in(VmState newState, String newReason, ReasonCode newCode) {
         return new VmRecord(
                 name,
                 spec,
@@ -101,18 +116,41 @@ public record VmRecord(
                 exitCode,
                 stoppedIn,
                 restarts,
-                stopCause);
+                stopCause,
+                newCode);
     }
 
     VmRecord withSpec(ResolvedSpec newSpec) {
         return new VmRecord(
-                name, newSpec, epoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts, stopCause);
+                name,
+                newSpec,
+                epoch,
+                state,
+                reason,
+                startedAttempt,
+                arrival,
+                exitCode,
+                stoppedIn,
+                restarts,
+                stopCause,
+                reasonCode);
     }
 
     /** Returns a copy with the main command's exit code, which may be null. */
     public VmRecord withExitCode(Integer code) {
         return new VmRecord(
-                name, spec, epoch, state, reason, startedAttempt, arrival, code, stoppedIn, restarts, stopCause);
+                name,
+                spec,
+                epoch,
+                state,
+                reason,
+                startedAttempt,
+                arrival,
+                code,
+                stoppedIn,
+                restarts,
+                stopCause,
+                reasonCode);
     }
 
     /** Returns a copy with another {@code stoppedIn} and restart count. */
@@ -128,13 +166,25 @@ public record VmRecord(
                 exitCode,
                 newStoppedIn,
                 newRestarts,
-                stopCause);
+                stopCause,
+                reasonCode);
     }
 
     /** Returns a copy with another stop cause, or with none if {@code cause} is null. */
     VmRecord withStopCause(StopCause cause) {
         return new VmRecord(
-                name, spec, epoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts, cause);
+                name,
+                spec,
+                epoch,
+                state,
+                reason,
+                startedAttempt,
+                arrival,
+                exitCode,
+                stoppedIn,
+                restarts,
+                cause,
+                reasonCode);
     }
 
     /** Returns whether the VM's stop cause is of this kind. */
@@ -145,13 +195,35 @@ public record VmRecord(
     /** Returns a copy with another epoch. */
     public VmRecord at(long newEpoch) {
         return new VmRecord(
-                name, spec, newEpoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts, stopCause);
+                name,
+                spec,
+                newEpoch,
+                state,
+                reason,
+                startedAttempt,
+                arrival,
+                exitCode,
+                stoppedIn,
+                restarts,
+                stopCause,
+                reasonCode);
     }
 
     /** Returns the record of this VM after a migration attempt has started its guest on this host. */
     public VmRecord startedFor(String attempt, long newEpoch) {
         return new VmRecord(
-                name, spec, newEpoch, VmState.RUNNING, "", attempt, arrival, exitCode, stoppedIn, restarts, stopCause);
+                name,
+                spec,
+                newEpoch,
+                VmState.RUNNING,
+                "",
+                attempt,
+                arrival,
+                exitCode,
+                stoppedIn,
+                restarts,
+                stopCause,
+                ReasonCode.OTHER);
     }
 
     /**
@@ -164,7 +236,7 @@ public record VmRecord(
     VmRecord recovered(String bootId, boolean marked) {
         if (marked && state == VmState.FAILED && arrival != null && startedAttempt.isEmpty()) {
             return startedFor(arrival.attempt(), epoch)
-                    .in(state, reason); // The VM failed before it was recorded as running.
+                    .in(state, reason, reasonCode); // The VM failed before it was recorded as running.
         }
         return state == VmState.INCOMING
                         && arrival != null

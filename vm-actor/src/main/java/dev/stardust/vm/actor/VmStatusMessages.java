@@ -24,8 +24,14 @@ final class VmStatusMessages {
         };
     }
 
-    /** Returns the reason to show for the state that the VM is entering. */
-    static String reason(VmRecord record, VmState state, VmEvent event, Supplier<String> remark) {
+    /** Returns the record in the state that the VM is entering, with the reason for that state. */
+    static VmRecord entering(VmRecord record, VmState state, VmEvent event, Supplier<String> remark) {
+        String reason = reason(record, state, event, remark);
+        return reason == null ? record.in(state) : record.in(state, reason, event.reasonCode());
+    }
+
+    /** Returns null if the VM keeps its reason. */
+    private static String reason(VmRecord record, VmState state, VmEvent event, Supplier<String> remark) {
         if (event instanceof VmEvent.StartFailed e) {
             return e.reason();
         }
@@ -47,11 +53,11 @@ final class VmStatusMessages {
         if (state.isActive()) {
             return event instanceof VmEvent.Started || event instanceof VmEvent.Resumed
                     ? remark.get()
-                    : record.reason(); // A running or migrating VM keeps the note on what it is waiting for.
+                    : null; // A running or migrating VM keeps the note on what it is waiting for.
         }
         // A stop does not hide how the command or the guest had exited before.
         boolean stops = state == VmState.STOPPING || state == VmState.STOPPED;
-        return stops && (record.exitCode() != null || record.state().rests()) ? record.reason() : "";
+        return stops && (record.exitCode() != null || record.state().rests()) ? null : "";
     }
 
     /** Returns the event for a failed start. */

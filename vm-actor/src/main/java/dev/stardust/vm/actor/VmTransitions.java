@@ -14,7 +14,6 @@ import dev.stardust.vm.actor.VmCommand.RestoreFailed;
 import dev.stardust.vm.actor.VmCommand.RunAs;
 import dev.stardust.vm.actor.VmCommand.Uptime;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.persistence.worker.MemoryOps;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.time.Duration;
 import java.util.Optional;
@@ -197,7 +196,7 @@ final class VmTransitions {
     }
 
     private boolean lostLastSave() {
-        return state == VmState.FAILED && record.reason().startsWith(MemoryOps.SAVE_FAILED);
+        return state == VmState.FAILED && record.reasonCode() == ReasonCode.SAVE_FAILED;
     }
 
     void onRunAs(RunAs m) {
@@ -237,7 +236,7 @@ final class VmTransitions {
 
     void onReplaceRecord(ReplaceRecord message) {
         record = message.record()
-                .in(message.record().state(), record.reason())
+                .in(message.record().state(), record.reason(), record.reasonCode())
                 .withRestartState(record.stoppedIn(), record.restarts())
                 .withStopCause(record.stopCause());
         publish();
@@ -254,13 +253,18 @@ final class VmTransitions {
         writer.save(record, () -> m.reply().accept(VmReply.done(record.name())));
     }
 
-    /** Applies the event when the stage completes. If it fails or returns a problem, the VM fails instead. */
-    void applyLater(CompletionStage<Optional<String>> stage, VmEvent event) {
+    /** Applies the event when the stage completes. If the stage fails, the VM fails instead. */
+    void applyLater(CompletionStage<VmEvent> stage) {
         int ofLife = life;
         context.pipeToSelf(
-                stage.exceptionally(failure -> Optional.of(Causes.text(failure))),
-                (problem, never) -> new Outcome(
-                        problem.<VmEvent>map(VmEvent.MachineFailed::new).orElse(event), ofLife));
+                stage,
+                (event, failure) ->
+                        new Outcome(failure == null ? event : new VmEvent.MachineFailed(Causes.text(failure)), ofLife));
+    }
+
+    /** Returns the event, or a failure if the last save of the persistent memory has a problem. */
+    static VmEvent ifSaved(VmEvent event, Optional<String> problem) {
+        return problem.isEmpty() ? event : new VmEvent.MachineFailed(problem.get(), ReasonCode.SAVE_FAILED);
     }
 
     /** Updates the status of a running machine, which reports what it is waiting for, if anything. */
@@ -286,7 +290,9 @@ final class VmTransitions {
 
     private void destroyMachine() {
         CompletionStage<Optional<String>> saved = host.saveMemory(record.name());
-        applyLater(machine.destroy(saved).thenCompose(destroyed -> saved), new VmEvent.Stopped());
+        applyLater(machine.destroy(saved)
+                .thenCompose(destroyed -> saved)
+                .thenApply(problem -> ifSaved(new VmEvent.Stopped(), problem)));
     }
 
     /** Returns the report of the new machine that arrived during the start, if any. */
@@ -316,12 +322,12 @@ final class VmTransitions {
         }
         boolean wasSleeping = state == VmState.SLEEPING;
         state = next;
-        record = record.in(next, VmStatusMessages.reason(record, next, event, this::remark));
+        record = VmStatusMessages.entering(record, next, event, this::remark);
         record = next.rests() ? restarts.exited(record) : record;
         if (event instanceof VmEvent.CommandEnded ended) {
             record = record.withExitCode(ended.code());
         } else if (event instanceof VmEvent.GuestEnded ended) {
-            restarts.guestEnded(ended.reason());
+            restarts.guestEnded(ended.reasonCode());
         } else if (event instanceof VmEvent.StartRequested start) {
             record = restarts.starting(record.withExitCode(null), start.byItself());
             record = starts.newRun(record);
@@ -375,8 +381,7 @@ final class VmTransitions {
                 if (wasSleeping) {
                     // The VM's volumes stay locked until its memory can no longer be resumed.
                     applyLater(
-                            machine.destroy(host.discardSleep(record.name())).thenApply(done -> Optional.empty()),
-                            new VmEvent.Stopped());
+                            machine.destroy(host.discardSleep(record.name())).thenApply(done -> new VmEvent.Stopped()));
                 } else if (event instanceof VmEvent.CommandEnded || event instanceof VmEvent.EndRequested) {
                     parent.tell(new GuestTracker.ShutDownGuest(record.name(), life, context.getSelf()));
                     int patienceS = event instanceof VmEvent.EndRequested
@@ -412,10 +417,9 @@ final class VmTransitions {
             case ENDED, FAILED -> {
                 machine.release();
                 Consumer<VmReply> asked = takeWaiting();
-                // For an existing VM, a conflict would make a deployment believe that nothing was changed.
-                boolean conflict = life == 0 && event instanceof VmEvent.StartFailed e && e.conflict();
-                VmReply failed = VmReply.failed(
-                        record.name(), conflict ? ErrorCode.CONFLICT : ErrorCode.INTERNAL, record.reason());
+                VmReply failed = event instanceof VmEvent.StartFailed start
+                        ? VmReply.notStarted(record.name(), start, life == 0)
+                        : VmReply.failed(record.name(), ErrorCode.INTERNAL, record.reason());
                 writer.save(record, () -> asked.accept(failed));
             }
             case OUTGOING, INCOMING -> reply.accept(VmReply.done(record.name()));

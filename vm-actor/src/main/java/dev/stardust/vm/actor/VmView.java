@@ -15,6 +15,7 @@ import java.util.Arrays;
  * @param toRun whether the VM is running or will restart automatically, and nothing but a drain has stopped it
  * @param restarts the number of consecutive automatic restarts
  * @param id the VM's id; null if it has none, or an older node reports it
+ * @param reasonCode the code of {@code reason}
  */
 public record VmView(
         String name,
@@ -29,11 +30,13 @@ public record VmView(
         Integer exitCode,
         boolean toRun,
         int restarts,
-        String id) {
+        String id,
+        ReasonCode reasonCode) {
     public VmView {
         // An older node omits these fields.
         guest = guest == null ? GuestView.NONE : guest;
         hypervisor = hypervisor == null ? "" : hypervisor;
+        reasonCode = reasonCode == null ? LegacyReasons.code(reason) : reasonCode;
     }
 
     /** Creates a view without an id. */
@@ -63,6 +66,7 @@ public record VmView(
                 exitCode,
                 toRun,
                 restarts,
+                null,
                 null);
     }
 
@@ -96,7 +100,8 @@ public record VmView(
                 record.exitCode(),
                 record.stoppedIn() == null,
                 record.restarts(),
-                record.spec().id());
+                record.spec().id(),
+                record.reasonCode());
     }
 
     /** Returns whether the VM is in one of these states. */
@@ -106,7 +111,15 @@ public record VmView(
 
     /** Returns whether the VM stays paused until a user resumes it. Internal: not part of the supported API. */
     public boolean pausedByUser() {
-        return in(VmState.PAUSED) && !SleepRequest.WAITING.equals(reason);
+        return in(VmState.PAUSED) && reasonCode != ReasonCode.WAITING_FOR_MEMORY;
+    }
+
+    /**
+     * Returns the name of the hypervisor without its accelerator; empty if no worker holds the VM. Internal: not
+     * part of the supported API.
+     */
+    public String hypervisorName() {
+        return hypervisor.split("/", 2)[0];
     }
 
     VmView with(GuestView known) {
@@ -123,6 +136,7 @@ public record VmView(
                 exitCode,
                 toRun,
                 restarts,
-                id);
+                id,
+                reasonCode);
     }
 }

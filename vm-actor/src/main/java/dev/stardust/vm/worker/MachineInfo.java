@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.hypervisor.machine.EndCause;
 import dev.stardust.hypervisor.machine.MachineStatus;
 
 /**
@@ -8,4 +9,9 @@ import dev.stardust.hypervisor.machine.MachineStatus;
  * @param tag the text that the node last attached to it
  * @param reason why it is in that phase, may be empty
  */
-public record MachineInfo(String vm, long epoch, String tag, MachineStatus.Phase phase, String reason) {}
+public record MachineInfo(String vm, long epoch, String tag, MachineStatus.Phase phase, String reason) {
+    /** Returns why the machine has ended or failed. Internal: not part of the supported API. */
+    public EndCause cause() {
+        return EndCause.decode(reason);
+    }
+}

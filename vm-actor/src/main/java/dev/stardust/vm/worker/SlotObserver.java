@@ -2,7 +2,7 @@ package dev.stardust.vm.worker;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.store.SegmentDirectory;
-import dev.stardust.hypervisor.machine.MachineLife;
+import dev.stardust.hypervisor.machine.EndCause;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
@@ -73,8 +73,7 @@ final class SlotObserver implements WorkerHandle.Observer {
                 slot.machines.replace(info.vm(), info);
                 // The reply already confirms a requested destroy. An extra event could be attributed to the VM's
                 // next machine.
-                if (workers.speaksFor(worker.id(), info.vm())
-                        && !(info.phase() == Phase.ENDED && info.reason().equals(MachineLife.DESTROYED))) {
+                if (workers.speaksFor(worker.id(), info.vm()) && info.cause() != EndCause.DESTROYED) {
                     workers.listener.machineChanged(info);
                 }
             }

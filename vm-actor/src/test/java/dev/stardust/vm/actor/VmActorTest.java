@@ -3,8 +3,12 @@ package dev.stardust.vm.actor;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.hypervisor.machine.EndCause;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Boot;
@@ -166,6 +170,27 @@ class VmActorTest {
     }
 
     @Test
+    void startOfStoppedVmWithBusyPortIsAConflict() throws InterruptedException {
+        SlowHost host = new SlowHost();
+        BlockingQueue<VmReply> answers = new LinkedBlockingQueue<>();
+        TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
+        VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.STOPPED, "");
+        ActorRef<VmCommand> vm = kit.spawn(VmActor.resume(host, parent.ref(), record, VmState.STOPPED, null));
+        vm.tell(new VmCommand.Apply(new VmEvent.StartRequested(), answers::add));
+        take(host.saves).complete(null);
+        host.boot.completeExceptionally(new ClusterException(ErrorCode.CONFLICT, "cannot publish port 80"));
+        take(host.saves).complete(null);
+
+        VmReply reply = take(answers);
+        assertEquals(
+                ErrorCode.CONFLICT,
+                assertThrows(ClusterException.class, reply::orThrow).code());
+        assertTrue(reply.startWasTried());
+        assertEquals(ErrorCode.INTERNAL, reply.code(), "an older leader must conclude that the start was tried");
+        assertFalse(VmReply.failed("vm", ErrorCode.CONFLICT, "it is stopping").startWasTried());
+    }
+
+    @Test
     void reportsStartAndExitOfGuestThatExitsImmediately() throws InterruptedException {
         SlowHost host = new SlowHost();
         BlockingQueue<VmReply> started = new LinkedBlockingQueue<>();
@@ -173,7 +198,7 @@ class VmActorTest {
         VmRecord record = VmRecord.of("vm", SPEC, 1, VmState.STARTING, "");
         ActorRef<VmCommand> vm = kit.spawn(VmActor.start(host, parent.ref(), record, started::add));
         take(host.saves).complete(null);
-        vm.tell(new VmCommand.MachineReport(MachineStatus.Phase.ENDED, "guest asked for a reset"));
+        vm.tell(new VmCommand.MachineReport(MachineStatus.Phase.ENDED, "guest asked for a reset", EndCause.RESET));
         assertNothing(started);
         host.boot.complete(null);
 
@@ -202,7 +227,7 @@ class VmActorTest {
         assertEquals(7, stopping.exitCode());
         assertEquals(new GuestTracker.ShutDownGuest("vm", 0, vm), parent.receiveMessage());
 
-        vm.tell(new VmCommand.MachineReport(MachineStatus.Phase.ENDED, "the guest powered off"));
+        vm.tell(new VmCommand.MachineReport(MachineStatus.Phase.ENDED, "the guest powered off", EndCause.OTHER));
         VmView stopped = parent.expectMessageClass(HostActor.VmChanged.class).view();
         assertEquals(VmState.STOPPED.label(), stopped.state());
         assertEquals("the command exited with code 7", stopped.reason());
@@ -219,7 +244,7 @@ class VmActorTest {
         ActorRef<VmCommand> vm = kit.spawn(VmActor.resume(new SlowHost(), parent.ref(), record, VmState.RUNNING, null));
         VmView before = parent.expectMessageClass(HostActor.VmChanged.class).view();
 
-        vm.tell(new VmCommand.MachineReport(MachineStatus.Phase.RUNNING, "waiting for disk space"));
+        vm.tell(new VmCommand.MachineReport(MachineStatus.Phase.RUNNING, "waiting for disk space", EndCause.OTHER));
         VmView waiting = parent.expectMessageClass(HostActor.VmChanged.class).view();
         assertEquals("waiting for disk space", waiting.reason());
         assertEquals(VmState.RUNNING.label(), waiting.state());
@@ -229,7 +254,7 @@ class VmActorTest {
         assertEquals(
                 "waiting for disk space",
                 parent.expectMessageClass(HostActor.VmChanged.class).view().reason());
-        vm.tell(new VmCommand.MachineReport(MachineStatus.Phase.RUNNING, ""));
+        vm.tell(new VmCommand.MachineReport(MachineStatus.Phase.RUNNING, "", EndCause.OTHER));
         assertEquals(
                 "", parent.expectMessageClass(HostActor.VmChanged.class).view().reason());
     }

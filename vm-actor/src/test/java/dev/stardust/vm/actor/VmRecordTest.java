@@ -1,11 +1,15 @@
 package dev.stardust.vm.actor;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -31,6 +35,23 @@ class VmRecordTest {
     @Test
     void incomingVmCountsAsStartedAfterHostReboot() {
         assertEquals("attempt-1", COMING.recovered("boot-2", false).startedAttempt());
+    }
+
+    @Test
+    void onlyARecordWithoutAReasonCodeIsInterpretedByItsText() throws IOException {
+        ObjectMapper json = new ObjectMapper();
+        String waiting = "{\"state\":\"PAUSED\",\"reason\":\"waiting for host memory\"%s}";
+        assertEquals(
+                ReasonCode.WAITING_FOR_MEMORY,
+                json.readValue(waiting.formatted(""), VmRecord.class).reasonCode());
+        for (String code : List.of("OTHER", "FROM_A_NEWER_VERSION")) {
+            String text = waiting.formatted(",\"reasonCode\":\"" + code + "\"");
+            assertEquals(ReasonCode.OTHER, json.readValue(text, VmRecord.class).reasonCode());
+            assertTrue(json.readValue(text.replace("PAUSED", "paused"), VmView.class)
+                    .pausedByUser());
+        }
+        assertFalse(json.readValue(waiting.formatted("").replace("PAUSED", "paused"), VmView.class)
+                .pausedByUser());
     }
 
     @Test

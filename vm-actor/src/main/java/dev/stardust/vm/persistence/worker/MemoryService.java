@@ -4,6 +4,7 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.hypervisor.libc.Errno;
 import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.machine.EndCause;
 import dev.stardust.hypervisor.machine.ExtensibleMachine;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
@@ -255,7 +256,7 @@ final class MemoryService {
                 finished = true;
                 MachineStatus status = halt();
                 if (status.phase() != Phase.CREATED
-                        && (status.phase() != Phase.FAILED || status.reason().equals(MachineStatus.PANIC))) {
+                        && (status.phase() != Phase.FAILED || status.cause() == EndCause.PANIC)) {
                     attempt(true);
                 }
             }

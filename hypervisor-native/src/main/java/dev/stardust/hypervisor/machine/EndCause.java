@@ -1,0 +1,26 @@
+package dev.stardust.hypervisor.machine;
+
+/** Why a machine has ended or failed, as a code for decisions. Internal: not part of the supported API. */
+public enum EndCause {
+    /** The guest asked for a reboot. */
+    RESET,
+    /** The guest reported a kernel panic. */
+    PANIC,
+    /** The machine was stopped on request. */
+    DESTROYED,
+    /** Any other cause, or none. */
+    OTHER;
+
+    /**
+     * Decodes the reason of a {@link MachineStatus}. Older nodes reject unknown fields from a worker, so these three
+     * reasons are also the codes in the worker protocol, and must never be reworded.
+     */
+    public static EndCause decode(String reason) {
+        return switch (reason == null ? "" : reason) {
+            case MachineStatus.RESET -> RESET;
+            case MachineStatus.PANIC -> PANIC;
+            case MachineLife.DESTROYED -> DESTROYED;
+            default -> OTHER;
+        };
+    }
+}
