@@ -65,15 +65,7 @@ final class VmSteps {
         String name = wanted.spec().name();
         VmEntry before = picture.vms().get(name);
         Placement place = picture.placements().get(name);
-        if (wanted.spec().extras().persistentMemory() != null) {
-            picture.requireLevel(HostEntry.PERSISTENT_MEMORY_LEVEL);
-        }
-        if (!wanted.spec().extras().shape().equals(Shape.DEFAULT)) {
-            picture.requireLevel(HostEntry.HOTPLUG_LEVEL);
-        }
-        if (wanted.spec().extras().setsDedup()) {
-            picture.requireLevel(HostEntry.STORAGE_LEVEL);
-        }
+        HostEntry.levelsFor(wanted.spec()).forEach(picture::requireLevel);
         if (before == null) {
             requireNewVolumes(wanted);
             return new Step(VmChange.of(name, "", VmChange.Kind.NEW), wanted, null, null);

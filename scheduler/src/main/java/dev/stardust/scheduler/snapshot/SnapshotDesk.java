@@ -207,17 +207,15 @@ public final class SnapshotDesk {
         requireNew(picture, name);
         ResolvedSpec devices =
                 vm.saved(vm.disks(), vm.extras().volumes(), null, vm.state()).withRegions(null);
-        SnapshotEntry entry = new SnapshotEntry(
-                devices,
-                memory.made(),
-                label.message(),
-                memoryName,
-                0,
-                memory.pausedUs(),
-                null,
-                label.part(),
-                null,
-                memory.revision());
+        SnapshotEntry entry = SnapshotEntry.builder()
+                .spec(devices)
+                .made(memory.made())
+                .message(label.message())
+                .parent(memoryName)
+                .pausedUs(memory.pausedUs())
+                .part(label.part())
+                .revision(memory.revision())
+                .build();
         return new Change<>(
                 List.of(
                         picture.unchanged(Kind.SNAPSHOTS, name),
@@ -281,13 +279,12 @@ public final class SnapshotDesk {
                         return new Change<>(List.of(), List.of(), Optional.empty());
                     }
                     String name = next(picture, vm);
-                    SnapshotEntry entry = new SnapshotEntry(
-                                    saved.spec(),
-                                    Instant.now().truncatedTo(ChronoUnit.MILLIS).toString(),
-                                    "left behind on " + picture.hostName(host),
-                                    null,
-                                    saved.storedBytes(),
-                                    0)
+                    SnapshotEntry entry = SnapshotEntry.builder()
+                            .spec(saved.spec())
+                            .made(Instant.now().truncatedTo(ChronoUnit.MILLIS).toString())
+                            .message("left behind on " + picture.hostName(host))
+                            .ownBytes(saved.storedBytes())
+                            .build()
                             .marked(SnapshotEntry.AUTOMATIC, true);
                     return new Change<>(
                             List.of(picture.unchanged(Kind.SNAPSHOTS, name), picture.unchanged(Kind.BASES, name)),
@@ -361,19 +358,18 @@ public final class SnapshotDesk {
             boolean replaced = now != null && SnapshotAncestry.wasReplaced(asked, picture, vm);
             VmEntry source = replaced ? asked.vms().get(vm) : now;
             String before = source == null || label.first() ? null : source.at();
-            SnapshotEntry entry = new SnapshotEntry(
-                            source == null ? saved.spec() : SpecChange.namingImages(saved.spec(), source),
-                            Instant.now().truncatedTo(ChronoUnit.MILLIS).toString(),
-                            label.message(),
-                            before != null && picture.all(Kind.SNAPSHOTS).containsKey(before) ? before : null,
-                            saved.storedBytes(),
-                            saved.pausedUs(),
-                            label.scheduled() ? true : null,
-                            label.part(),
-                            null,
-                            null,
-                            saved.copiedBytes(),
-                            devices)
+            SnapshotEntry entry = SnapshotEntry.builder()
+                    .spec(source == null ? saved.spec() : SpecChange.namingImages(saved.spec(), source))
+                    .made(Instant.now().truncatedTo(ChronoUnit.MILLIS).toString())
+                    .message(label.message())
+                    .parent(before != null && picture.all(Kind.SNAPSHOTS).containsKey(before) ? before : null)
+                    .ownBytes(saved.storedBytes())
+                    .pausedUs(saved.pausedUs())
+                    .scheduled(label.scheduled() ? true : null)
+                    .part(label.part())
+                    .copiedBytes(saved.copiedBytes())
+                    .devices(devices)
+                    .build()
                     .marked(SnapshotEntry.AUTOMATIC, label.automatic())
                     .marked(SnapshotEntry.UNFLUSHED, unflushed)
                     .withPolicy(source == null ? null : VmPolicy.of(source))

@@ -45,7 +45,7 @@ final class PersistentMemoryPlanTest {
     private static VmEntry vm(int maxMib) {
         PersistentMemory memory =
                 maxMib == 0 ? null : new PersistentMemory(1, maxMib, maxMib - 1, false, 30, false, null);
-        Extras extras = new Extras(Map.of(), List.of(), List.of(), memory);
+        Extras extras = Extras.builder().persistentMemory(memory).build();
         return new VmEntry(
                 new ResolvedSpec(
                         "x",

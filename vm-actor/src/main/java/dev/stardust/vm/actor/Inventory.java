@@ -150,7 +150,8 @@ public final class Inventory {
             if (isOwn(self, record, picture)) {
                 then.add(Kind.PLACEMENTS.put(vm, new Placement(self, record.epoch())));
                 if (known == null || namesake || known.epoch() > record.epoch()) {
-                    then.add(Kind.VMS.put(vm, new VmEntry(record.spec(), "", "", null, null)));
+                    then.add(Kind.VMS.put(
+                            vm, VmEntry.builder().spec(record.spec()).build()));
                 } else {
                     adoptDisks(record, picture, when, then);
                 }

@@ -164,33 +164,35 @@ public record PackedVm(
     }
 
     private static ResolvedSpec portable(ResolvedSpec vm, boolean disksAlone) {
-        return new ResolvedSpec(
-                vm.name(),
-                vm.memoryMib(),
-                vm.cpus(),
-                vm.boot(),
-                vm.disks().stream().map(disk -> disk.now(disk.manifest())).toList(),
-                vm.networks().stream()
+        return ResolvedSpec.builder()
+                .name(vm.name())
+                .memoryMib(vm.memoryMib())
+                .cpus(vm.cpus())
+                .boot(vm.boot())
+                .disks(vm.disks().stream()
+                        .map(disk -> disk.now(disk.manifest()))
+                        .toList())
+                .networks(vm.networks().stream()
                         .map(nic -> new ResolvedSpec.Nic(null, null, nic.mtu(), nic.limitMbits(), List.of(), null))
-                        .toList(),
-                vm.withFolders(List.of())
+                        .toList())
+                .extras(vm.withFolders(List.of())
                         .extras()
                         .withHardware(disksAlone ? null : vm.extras().hardware())
-                        .withRegions(withKey(vm.extras().regions(), null)),
-                null,
-                disksAlone ? null : vm.memory(),
-                disksAlone ? null : vm.state(),
+                        .withRegions(withKey(vm.extras().regions(), null)))
+                .memory(disksAlone ? null : vm.memory())
+                .state(disksAlone ? null : vm.state())
                 // Only a dedicated worker may connect to sockets. It also isolates untrusted saved state from other
                 // VMs.
-                vm.strict() || vm.extras().vsock() || !disksAlone,
-                null,
-                disksAlone && !vm.hypervisor().has(Capability.HOST_KERNEL) ? Hypervisor.AUTO : vm.hypervisor(),
-                vm.linux() == null || vm.hasSecureBoot()
-                        ? vm.linux()
-                        : vm.linux().withoutSignedOriginal(),
-                vm.workload() == null ? null : vm.workload().withSecrets(secretsWithoutPaths(vm.workload())),
-                null,
-                vm.id());
+                .strict(vm.strict() || vm.extras().vsock() || !disksAlone)
+                .hypervisor(
+                        disksAlone && !vm.hypervisor().has(Capability.HOST_KERNEL) ? Hypervisor.AUTO : vm.hypervisor())
+                .linux(
+                        vm.linux() == null || vm.hasSecureBoot()
+                                ? vm.linux()
+                                : vm.linux().withoutSignedOriginal())
+                .workload(vm.workload() == null ? null : vm.workload().withSecrets(secretsWithoutPaths(vm.workload())))
+                .id(vm.id())
+                .build();
     }
 
     private static StoredSave withKey(StoredSave save, String key) {

@@ -4,11 +4,14 @@ import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Shape;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * A host's address and capabilities, under the cluster state key {@code hosts/ID}.
@@ -69,6 +72,14 @@ public record HostEntry(
 
     /** The feature level of this version. */
     public static final int LEVEL = BACKUP_LEVEL;
+
+    /** A setting of a VM that nodes below that feature level would ignore. */
+    private record Feature(int level, String name, Predicate<Extras> isUsed) {}
+
+    private static final List<Feature> FEATURES = List.of(
+            new Feature(PERSISTENT_MEMORY_LEVEL, "persistent memory", vm -> vm.persistentMemory() != null),
+            new Feature(HOTPLUG_LEVEL, "hotplug", vm -> !vm.shape().equals(Shape.DEFAULT)),
+            new Feature(STORAGE_LEVEL, "deduplication", Extras::setsDedup));
 
     public HostEntry {
         hypervisors = hypervisors == null ? List.of(Hypervisor.KVM) : List.copyOf(hypervisors);
@@ -202,6 +213,15 @@ public record HostEntry(
         return Optional.ofNullable(spec.hypervisor().has(Capability.HOST_KERNEL) ? containerWarning : null);
     }
 
+    private static Stream<Feature> featuresOf(ResolvedSpec spec) {
+        return FEATURES.stream().filter(feature -> feature.isUsed().test(spec.extras()));
+    }
+
+    /** Returns the feature levels that the settings of a VM need. Internal: not part of the supported API. */
+    public static List<Integer> levelsFor(ResolvedSpec spec) {
+        return featuresOf(spec).map(Feature::level).toList();
+    }
+
     boolean lacks(Hypervisor hypervisor, String cpuLevel) {
         return lackedCpus.getOrDefault(hypervisor, List.of()).contains(cpuLevel);
     }
@@ -216,13 +236,13 @@ public record HostEntry(
                     ? Optional.of("runs an older Stardust without containers")
                     : Optional.ofNullable(containerProblem).map("cannot run containers: "::concat);
         }
-        if (spec.extras().persistentMemory() != null) {
-            if (level < PERSISTENT_MEMORY_LEVEL) {
-                return Optional.of("runs an older Stardust without persistent memory");
-            }
-            if (system != null) {
-                return Optional.of("runs " + system + ", but persistent memory requires a Linux host");
-            }
+        Optional<Feature> missing =
+                featuresOf(spec).filter(feature -> level < feature.level()).findFirst();
+        if (missing.isPresent()) {
+            return Optional.of("runs an older Stardust without " + missing.get().name());
+        }
+        if (spec.extras().persistentMemory() != null && system != null) {
+            return Optional.of("runs " + system + ", but persistent memory requires a Linux host");
         }
         if ((spec.extras().hardware() != null && spec.memory() != null)
                 || !spec.extras().shape().equals(Shape.DEFAULT)) {
@@ -235,9 +255,6 @@ public record HostEntry(
         }
         if (spec.extras().hardware() != null && spec.extras().hardware().elastic() && level < DENSITY_LEVEL) {
             return Optional.of("runs an older Stardust without overcommit");
-        }
-        if (spec.extras().setsDedup() && level < STORAGE_LEVEL) {
-            return Optional.of("runs an older Stardust without deduplication");
         }
         String cpu = spec.cpus().template().label();
         return lacks(runs(spec), cpu)

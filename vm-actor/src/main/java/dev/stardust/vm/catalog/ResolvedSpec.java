@@ -315,42 +315,13 @@ public record ResolvedSpec(
         return SpecResolver.resolve(spec, images, bases, kernels, sizes);
     }
 
-    private ResolvedSpec copy(
-            Boot boot,
-            List<Disk> disks,
-            List<Nic> networks,
-            Extras extras,
-            Hypervisor hypervisor,
-            ImageLinux linux,
-            Workload workload,
-            String id) {
-        return new ResolvedSpec(
-                name,
-                memoryMib,
-                cpus,
-                boot,
-                disks,
-                networks,
-                extras,
-                base,
-                memory,
-                state,
-                strict,
-                spread,
-                hypervisor,
-                linux,
-                workload,
-                itself,
-                id);
-    }
-
-    private ResolvedSpec with(List<Nic> otherNetworks, Extras otherExtras, Hypervisor otherHypervisor) {
-        return copy(boot, disks, otherNetworks, otherExtras, otherHypervisor, linux, workload, id);
-    }
-
     /** Returns a copy with other disks, and the kernel and workload that belong to them. */
     public ResolvedSpec withSystem(List<Disk> otherDisks, ImageLinux otherLinux, Workload otherWorkload) {
-        return copy(boot, otherDisks, networks, extras, hypervisor, otherLinux, otherWorkload, id);
+        return toBuilder()
+                .disks(otherDisks)
+                .linux(otherLinux)
+                .workload(otherWorkload)
+                .build();
     }
 
     /**
@@ -361,8 +332,12 @@ public record ResolvedSpec(
      */
     public ResolvedSpec saved(
             List<Disk> savedDisks, List<VolumeMount> savedVolumes, String savedMemory, String savedState) {
-        return starting(name, savedDisks, networks, null, savedMemory, savedState, null)
-                .withVolumes(savedVolumes);
+        return withoutSavedState()
+                .disks(savedDisks)
+                .extras(extras.withVolumes(savedVolumes))
+                .memory(savedMemory)
+                .state(savedState)
+                .build();
     }
 
     /**
@@ -396,7 +371,7 @@ public record ResolvedSpec(
 
     /** Returns a copy that keeps the cached-boot disks of {@code made} wherever both specs request the same content. */
     public ResolvedSpec onDisksOf(ResolvedSpec made) {
-        return withSystem(SpecRestore.cachedBootDisks(this, made), linux, workload);
+        return toBuilder().disks(SpecRestore.cachedBootDisks(this, made)).build();
     }
 
     /**
@@ -408,50 +383,32 @@ public record ResolvedSpec(
     }
 
     ResolvedSpec coldBooting(String newName, List<Disk> newDisks, List<Nic> newNetworks) {
-        return starting(newName, newDisks, newNetworks, null, null, null, null).withHardware(null);
+        return withoutSavedState()
+                .name(newName)
+                .disks(newDisks)
+                .networks(newNetworks)
+                .extras(extras.withHardware(null))
+                .build();
     }
 
-    ResolvedSpec starting(
-            String newName,
-            List<Disk> newDisks,
-            List<Nic> newNetworks,
-            String newBase,
-            String newMemory,
-            String newState,
-            Boolean self) {
-        return new ResolvedSpec(
-                newName,
-                memoryMib,
-                cpus,
-                boot,
-                newDisks,
-                newNetworks,
-                extras,
-                newBase,
-                newMemory,
-                newState,
-                strict,
-                spread,
-                hypervisor,
-                linux,
-                workload,
-                self,
-                id);
+    /** Returns a builder for a copy that refers to no saved memory or device state. */
+    private ResolvedSpecBuilder withoutSavedState() {
+        return toBuilder().base(null).memory(null).state(null).itself(null);
     }
 
     /** Returns a copy with other boot settings. */
     public ResolvedSpec withBoot(Boot other) {
-        return copy(other, disks, networks, extras, hypervisor, linux, workload, id);
+        return toBuilder().boot(other).build();
     }
 
     /** Returns a copy with the network interfaces and addresses that a host assigned. */
     public ResolvedSpec withNetworks(List<Nic> made) {
-        return with(made, extras, hypervisor);
+        return toBuilder().networks(made).build();
     }
 
     /** Returns a copy with these volumes. */
     public ResolvedSpec withVolumes(List<VolumeMount> volumes) {
-        return with(networks, extras.withVolumes(volumes), hypervisor);
+        return withExtras(extras.withVolumes(volumes));
     }
 
     /** Returns the host memory in MiB that the VM needs on that hypervisor: guest RAM plus overhead. */
@@ -487,7 +444,7 @@ public record ResolvedSpec(
 
     /** Returns a copy that runs on that hypervisor. */
     public ResolvedSpec on(Hypervisor chosen) {
-        return with(networks, extras, chosen);
+        return toBuilder().hypervisor(chosen).build();
     }
 
     /**
@@ -519,24 +476,10 @@ public record ResolvedSpec(
 
     /** Returns a copy with another number of vCPUs and memory size. */
     public ResolvedSpec sized(int newCpus, int newMemoryMib) {
-        return new ResolvedSpec(
-                name,
-                newMemoryMib,
-                new Cpus(newCpus, cpus.template()),
-                boot,
-                disks,
-                networks,
-                extras,
-                base,
-                memory,
-                state,
-                strict,
-                spread,
-                hypervisor,
-                linux,
-                workload,
-                itself,
-                id);
+        return toBuilder()
+                .memoryMib(newMemoryMib)
+                .cpus(new Cpus(newCpus, cpus.template()))
+                .build();
     }
 
     /** Returns the size of the VM's memory image in snapshots and migrations, which includes the unused headroom. */
@@ -549,7 +492,7 @@ public record ResolvedSpec(
 
     /** Returns a copy with other optional devices and mounts. */
     public ResolvedSpec withExtras(Extras other) {
-        return with(networks, other, hypervisor);
+        return toBuilder().extras(other).build();
     }
 
     /** Returns a copy with another machine, or with none if {@code other} is null. */
@@ -559,17 +502,17 @@ public record ResolvedSpec(
 
     /** Returns a copy with these host directories. */
     public ResolvedSpec withFolders(List<FolderMount> folders) {
-        return with(networks, extras.withFolders(folders), hypervisor);
+        return withExtras(extras.withFolders(folders));
     }
 
     /** Returns a copy whose persistent memory, if it has any, starts with that content. */
     public ResolvedSpec withRegions(StoredSave content) {
-        return with(networks, extras.withRegions(content), hypervisor);
+        return withExtras(extras.withRegions(content));
     }
 
     /** Returns this spec with another id, or without one if {@code newId} is null. */
     public ResolvedSpec withId(String newId) {
-        return copy(boot, disks, networks, extras, hypervisor, linux, workload, newId);
+        return toBuilder().id(newId).build();
     }
 
     /** Whether both specs describe the same VM, and not just two VMs of one name. */
@@ -579,7 +522,7 @@ public record ResolvedSpec(
 
     /** Returns a copy with another name. */
     public ResolvedSpec named(String other) {
-        return starting(other, disks, networks, base, memory, state, itself);
+        return toBuilder().name(other).build();
     }
 
     /** Returns the host ports that are forwarded to the VM. */
@@ -593,5 +536,32 @@ public record ResolvedSpec(
                 .filter(index -> extras.shape().isAttached(Shape.network(index)))
                 .boxed()
                 .toList();
+    }
+
+    /** Returns a builder with the defaults. */
+    public static ResolvedSpecBuilder builder() {
+        return new ResolvedSpecBuilder();
+    }
+
+    /** Returns a builder with the values of this record. */
+    public ResolvedSpecBuilder toBuilder() {
+        return builder()
+                .name(name)
+                .memoryMib(memoryMib)
+                .cpus(cpus)
+                .boot(boot)
+                .disks(disks)
+                .networks(networks)
+                .extras(extras)
+                .base(base)
+                .memory(memory)
+                .state(state)
+                .strict(strict)
+                .spread(spread)
+                .hypervisor(hypervisor)
+                .linux(linux)
+                .workload(workload)
+                .itself(itself)
+                .id(id);
     }
 }

@@ -131,8 +131,7 @@ public final class SizeEdits {
                     "cannot update VM " + vm.name() + ": it would exceed its " + String.join(" and ", exceeded) + ". "
                             + ResizeEntry.RESTART_ADVICE + " (add" + options + ")");
         }
-        return shaped(
-                vm, new Shape(maxCpus, maxMib, had.sockets(), had.socketCpus(), had.nodeMemoryMib(), had.detached()));
+        return shaped(vm, had.toBuilder().maxCpus(maxCpus).maxMemoryMib(maxMib).build());
     }
 
     static ResolvedSpec shaped(ResolvedSpec vm, Shape shape) {

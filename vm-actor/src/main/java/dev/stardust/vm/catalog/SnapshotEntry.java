@@ -13,7 +13,6 @@ import dev.stardust.vm.spec.Workload;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -70,51 +69,6 @@ public record SnapshotEntry(
         policy = VmPolicy.NONE.equals(policy) ? null : policy;
     }
 
-    /** A snapshot without settings for its copies. */
-    public SnapshotEntry(
-            ResolvedSpec spec,
-            String made,
-            String message,
-            String parent,
-            long ownBytes,
-            long pausedUs,
-            Boolean scheduled,
-            Part part,
-            Set<String> marks,
-            Integer revision,
-            Long copiedBytes,
-            JsonNode devices) {
-        this(
-                spec,
-                made,
-                message,
-                parent,
-                ownBytes,
-                pausedUs,
-                scheduled,
-                part,
-                marks,
-                revision,
-                copiedBytes,
-                devices,
-                null);
-    }
-
-    /** A snapshot without device reports or the amount of copied memory. */
-    public SnapshotEntry(
-            ResolvedSpec spec,
-            String made,
-            String message,
-            String parent,
-            long ownBytes,
-            long pausedUs,
-            Boolean scheduled,
-            Part part,
-            Set<String> marks,
-            Integer revision) {
-        this(spec, made, message, parent, ownBytes, pausedUs, scheduled, part, marks, revision, null, null);
-    }
-
     /** A snapshot without marks. */
     public SnapshotEntry(
             ResolvedSpec spec,
@@ -125,7 +79,7 @@ public record SnapshotEntry(
             long pausedUs,
             Boolean scheduled,
             Part part) {
-        this(spec, made, message, parent, ownBytes, pausedUs, scheduled, part, null, null);
+        this(spec, made, message, parent, ownBytes, pausedUs, scheduled, part, null, null, null, null, null);
     }
 
     /**
@@ -163,38 +117,12 @@ public record SnapshotEntry(
 
     /** Returns a copy with another parent. */
     public SnapshotEntry after(String other) {
-        return new SnapshotEntry(
-                spec,
-                made,
-                message,
-                other,
-                ownBytes,
-                pausedUs,
-                scheduled,
-                part,
-                marks,
-                revision,
-                copiedBytes,
-                devices,
-                policy);
+        return toBuilder().parent(other).build();
     }
 
     /** Returns a copy with other settings for its copies, which may be null. */
     public SnapshotEntry withPolicy(VmPolicy other) {
-        return new SnapshotEntry(
-                spec,
-                made,
-                message,
-                parent,
-                ownBytes,
-                pausedUs,
-                scheduled,
-                part,
-                marks,
-                revision,
-                copiedBytes,
-                devices,
-                other);
+        return toBuilder().policy(other).build();
     }
 
     /** Returns the entry of a copy with the saved VM's settings; see {@link VmPolicy#inheritedBy}. */
@@ -204,20 +132,7 @@ public record SnapshotEntry(
 
     /** Returns this snapshot as one of a VM that ran revision {@code number}, which may be null. */
     public SnapshotEntry ofRevision(Integer number) {
-        return new SnapshotEntry(
-                spec,
-                made,
-                message,
-                parent,
-                ownBytes,
-                pausedUs,
-                scheduled,
-                part,
-                marks,
-                number,
-                copiedBytes,
-                devices,
-                policy);
+        return toBuilder().revision(number).build();
     }
 
     /** Whether the snapshot has that mark. */
@@ -237,20 +152,7 @@ public record SnapshotEntry(
         } else {
             all.remove(mark);
         }
-        return new SnapshotEntry(
-                spec,
-                made,
-                message,
-                parent,
-                ownBytes,
-                pausedUs,
-                scheduled,
-                part,
-                all,
-                revision,
-                copiedBytes,
-                devices,
-                policy);
+        return toBuilder().marks(all).build();
     }
 
     /** Whether the snapshot's VM still exists. A later VM of the same name does not count. */
@@ -337,10 +239,10 @@ public record SnapshotEntry(
     public ResolvedSpec begin(VmSpec wanted) {
         String snapshot = wanted.base();
         ResolvedSpec clone = another(snapshot, wanted.name());
-        ResolvedSpec began = wanted.strict() ? SpecRestore.isolated(clone) : clone;
-        if (wanted.extras().dedup() != null) {
-            began = began.withExtras(began.extras().withDedup(wanted.extras().dedup()));
-        }
+        ResolvedSpec began = clone.toBuilder()
+                .strict(clone.strict() || wanted.strict())
+                .extras(clone.extras().overriddenBy(wanted.extras()))
+                .build();
         List<FolderMount> folders = wanted.extras().folders();
         if (!folders.isEmpty()) {
             if (ran() || spec.linux() == null) {
@@ -352,7 +254,7 @@ public record SnapshotEntry(
             began = began.withFolders(folders);
         }
         if (!wanted.disks().isEmpty()
-                || !wanted.extras().withDedup(null).equals(new Extras(Map.of(), List.of(), folders))
+                || !wanted.extras().withoutHostSettings().equals(Extras.NONE.withFolders(folders))
                 || !wanted.workload().equals(Workload.OF_IMAGE)) {
             throw refused(
                     wanted,
@@ -408,5 +310,129 @@ public record SnapshotEntry(
     private static ClusterException refused(VmSpec wanted, String why) {
         return new ClusterException(
                 ErrorCode.USAGE, "VM " + wanted.name() + " starts from snapshot " + wanted.base() + ", " + why);
+    }
+
+    /** Returns a builder with the defaults. */
+    public static Builder builder() {
+        return new Builder();
+    }
+
+    /** Returns a builder with the values of this record. */
+    public Builder toBuilder() {
+        return builder()
+                .spec(spec)
+                .made(made)
+                .message(message)
+                .parent(parent)
+                .ownBytes(ownBytes)
+                .pausedUs(pausedUs)
+                .scheduled(scheduled)
+                .part(part)
+                .marks(marks)
+                .revision(revision)
+                .copiedBytes(copiedBytes)
+                .devices(devices)
+                .policy(policy);
+    }
+
+    /** Creates and copies this record. Internal: not part of the supported API. */
+    public static final class Builder {
+        private ResolvedSpec spec;
+        private String made;
+        private String message;
+        private String parent;
+        private long ownBytes;
+        private long pausedUs;
+        private Boolean scheduled;
+        private Part part;
+        private Set<String> marks;
+        private Integer revision;
+        private Long copiedBytes;
+        private JsonNode devices;
+        private VmPolicy policy;
+
+        private Builder() {}
+
+        public Builder spec(ResolvedSpec value) {
+            spec = value;
+            return this;
+        }
+
+        public Builder made(String value) {
+            made = value;
+            return this;
+        }
+
+        public Builder message(String value) {
+            message = value;
+            return this;
+        }
+
+        public Builder parent(String value) {
+            parent = value;
+            return this;
+        }
+
+        public Builder ownBytes(long value) {
+            ownBytes = value;
+            return this;
+        }
+
+        public Builder pausedUs(long value) {
+            pausedUs = value;
+            return this;
+        }
+
+        public Builder scheduled(Boolean value) {
+            scheduled = value;
+            return this;
+        }
+
+        public Builder part(Part value) {
+            part = value;
+            return this;
+        }
+
+        public Builder marks(Set<String> value) {
+            marks = value;
+            return this;
+        }
+
+        public Builder revision(Integer value) {
+            revision = value;
+            return this;
+        }
+
+        public Builder copiedBytes(Long value) {
+            copiedBytes = value;
+            return this;
+        }
+
+        public Builder devices(JsonNode value) {
+            devices = value;
+            return this;
+        }
+
+        public Builder policy(VmPolicy value) {
+            policy = value;
+            return this;
+        }
+
+        public SnapshotEntry build() {
+            return new SnapshotEntry(
+                    spec,
+                    made,
+                    message,
+                    parent,
+                    ownBytes,
+                    pausedUs,
+                    scheduled,
+                    part,
+                    marks,
+                    revision,
+                    copiedBytes,
+                    devices,
+                    policy);
+        }
     }
 }

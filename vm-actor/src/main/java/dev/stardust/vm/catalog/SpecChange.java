@@ -140,7 +140,10 @@ public final class SpecChange {
         PersistentMemory has = now.extras().persistentMemory();
         return had == null || has == null || has.maxMib() <= had.maxMib()
                 ? earlier
-                : earlier.booting().withExtras(earlier.extras().withPersistentMemory(had.withMax(has.maxMib())));
+                : earlier.booting()
+                        .withExtras(earlier.extras().toBuilder()
+                                .persistentMemory(had.withMax(has.maxMib()))
+                                .build());
     }
 
     /** Returns the fields in which a restored VM differs from {@code wanted}. Saved state and a host's choices do not count. */

@@ -54,23 +54,20 @@ final class SpecResolver {
             disks.add(disk(spec.name(), disk, image, root && start.fillsDisk(), sizes));
         }
         if (spec.base() == null) {
-            return new ResolvedSpec(
-                    spec.name(),
-                    spec.memoryMib(),
-                    spec.cpus(),
-                    spec.boot(),
-                    disks,
-                    spec.networks().stream().map(Nic::of).toList(),
-                    extras(spec, images),
-                    null,
-                    null,
-                    null,
-                    spec.strict() || spec.extras().vsock(),
-                    spec.spread(),
-                    spec.hypervisor(),
-                    linux(spec, start, images, kernels),
-                    workload(spec, start),
-                    null);
+            return ResolvedSpec.builder()
+                    .name(spec.name())
+                    .memoryMib(spec.memoryMib())
+                    .cpus(spec.cpus())
+                    .boot(spec.boot())
+                    .disks(disks)
+                    .networks(spec.networks().stream().map(Nic::of).toList())
+                    .extras(extras(spec, images))
+                    .strict(spec.strict() || spec.extras().vsock())
+                    .spread(spec.spread())
+                    .hypervisor(spec.hypervisor())
+                    .linux(linux(spec, start, images, kernels))
+                    .workload(workload(spec, start))
+                    .build();
         }
         return fromBase(spec, find("base", spec.base(), bases, spec.name()));
     }
@@ -115,7 +112,7 @@ final class SpecResolver {
                     "VM " + spec.name()
                             + " starts from a base, which already defines the disks: remove 'image' and 'disks'");
         }
-        if (!spec.networks().isEmpty() || !spec.extras().withDedup(null).equals(Extras.NONE)) {
+        if (!spec.networks().isEmpty() || !spec.extras().withoutHostSettings().equals(Extras.NONE)) {
             throw new ClusterException(
                     ErrorCode.USAGE,
                     "VM " + spec.name()
@@ -141,24 +138,22 @@ final class SpecResolver {
                             + base.cpus().count() + " CPUs ("
                             + base.cpus().template().label() + "): omit 'cpus' and 'cpu' or set them to those values");
         }
-        return new ResolvedSpec(
-                spec.name(),
-                base.memoryMib(),
-                base.cpus(),
-                base.boot(),
-                base.disks(),
-                List.of(),
-                Objects.requireNonNullElse(base.extras(), Extras.NONE)
-                        .withDedup(spec.extras().dedup()),
-                spec.base(),
-                base.memory(),
-                base.state(),
-                spec.strict(),
-                spec.spread(),
-                base.hypervisor(),
-                base.linux(),
-                base.workload(),
-                null);
+        return ResolvedSpec.builder()
+                .name(spec.name())
+                .memoryMib(base.memoryMib())
+                .cpus(base.cpus())
+                .boot(base.boot())
+                .disks(base.disks())
+                .extras(Objects.requireNonNullElse(base.extras(), Extras.NONE).overriddenBy(spec.extras()))
+                .base(spec.base())
+                .memory(base.memory())
+                .state(base.state())
+                .strict(spec.strict())
+                .spread(spec.spread())
+                .hypervisor(base.hypervisor())
+                .linux(base.linux())
+                .workload(base.workload())
+                .build();
     }
 
     static Disk disk(String vm, VmSpec.Disk disk, ImageEntry image, boolean roomy, Sizes sizes) {

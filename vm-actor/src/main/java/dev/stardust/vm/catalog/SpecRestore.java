@@ -1,6 +1,7 @@
 package dev.stardust.vm.catalog;
 
 import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
 import java.util.List;
@@ -31,28 +32,6 @@ final class SpecRestore {
                         .toList());
     }
 
-    /** Returns the spec with strict isolation. */
-    static ResolvedSpec isolated(ResolvedSpec vm) {
-        return new ResolvedSpec(
-                vm.name(),
-                vm.memoryMib(),
-                vm.cpus(),
-                vm.boot(),
-                vm.disks(),
-                vm.networks(),
-                vm.extras(),
-                vm.base(),
-                vm.memory(),
-                vm.state(),
-                true,
-                vm.spread(),
-                vm.hypervisor(),
-                vm.linux(),
-                vm.workload(),
-                vm.itself(),
-                vm.id());
-    }
-
     /** Returns the disks for a copy of a saved VM. The origin of a copy is the saved content, not the image. */
     static List<ResolvedSpec.Disk> disksOfCopy(ResolvedSpec saved) {
         return saved.disks().stream().map(disk -> disk.now(disk.manifest())).toList();
@@ -70,16 +49,8 @@ final class SpecRestore {
                 .map(nic -> new ResolvedSpec.Nic(nic.bridge(), null, nic.mtu(), nic.limitMbits(), nic.ports(), null))
                 .toList();
         return SpecChange.keepingAddresses(
-                        vm,
-                        saved.starting(
-                                saved.name(),
-                                saved.disks(),
-                                unaddressed,
-                                saved.base(),
-                                saved.memory(),
-                                saved.state(),
-                                null))
-                .withId(vm.id());
+                vm,
+                saved.toBuilder().networks(unaddressed).itself(null).id(vm.id()).build());
     }
 
     static ResolvedSpec fromCachedBoot(ResolvedSpec vm, String key, ResolvedSpec booted) {
@@ -104,31 +75,27 @@ final class SpecRestore {
     }
 
     private static ResolvedSpec restoring(ResolvedSpec vm, List<ResolvedSpec.Disk> disks, StartSource.Restore from) {
-        return vm.starting(
-                vm.name(),
-                disks,
-                vm.networks(),
-                from.storedBase(),
-                from.saved().memory(),
-                from.saved().deviceState(),
-                from.storedItself());
+        return vm.toBuilder()
+                .disks(disks)
+                .base(from.storedBase())
+                .memory(from.saved().memory())
+                .state(from.saved().deviceState())
+                .itself(from.storedItself())
+                .build();
     }
 
     static ResolvedSpec sharedBoot(ResolvedSpec saved) {
-        ResolvedSpec shared = new ResolvedSpec(
-                "boot",
-                saved.memoryMib(),
-                saved.cpus(),
-                Boot.TEST_GUEST,
-                saved.disks(),
-                null,
-                null,
-                null,
-                saved.memory(),
-                saved.state(),
-                false,
-                null);
-        return shared.on(saved.hypervisor()).withHardware(saved.extras().hardware());
+        return ResolvedSpec.builder()
+                .name("boot")
+                .memoryMib(saved.memoryMib())
+                .cpus(saved.cpus())
+                .boot(Boot.TEST_GUEST)
+                .disks(saved.disks())
+                .extras(Extras.NONE.withHardware(saved.extras().hardware()))
+                .memory(saved.memory())
+                .state(saved.state())
+                .hypervisor(saved.hypervisor())
+                .build();
     }
 
     static ResolvedSpec withoutCachedBoot(ResolvedSpec spec) {

@@ -51,23 +51,6 @@ public record VmEntry(
         drift = drift == null || drift.isEmpty() ? null : List.copyOf(new TreeSet<>(drift));
     }
 
-    /** An entry without drift. */
-    public VmEntry(
-            ResolvedSpec spec,
-            String deployment,
-            String host,
-            String asked,
-            String command,
-            Map<String, String> labels,
-            Boolean passing,
-            String at,
-            ResolvedSpec first,
-            SnapshotPolicy snapshots,
-            Rules rules,
-            VmRevision revision) {
-        this(spec, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, revision, null);
-    }
-
     /** An entry without a revision. */
     public VmEntry(
             ResolvedSpec spec,
@@ -81,7 +64,7 @@ public record VmEntry(
             ResolvedSpec first,
             SnapshotPolicy snapshots,
             Rules rules) {
-        this(spec, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, null);
+        this(spec, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, null, null);
     }
 
     /** Creates an entry without a restart policy or placement constraints. */
@@ -107,18 +90,17 @@ public record VmEntry(
     /** Creates an entry from the user's spec and its resolved form. */
     public static VmEntry of(VmSpec said, ResolvedSpec spec, String deployment, String host) {
         Map<String, String> labels = said.labels().isEmpty() ? null : said.labels();
-        return new VmEntry(
-                spec,
-                deployment,
-                host,
-                digest(said),
-                digest(said.workload()),
-                labels,
-                null,
-                said.base(),
-                null,
-                said.snapshots(),
-                said.rules().equals(Rules.NONE) ? null : said.rules());
+        return builder()
+                .spec(spec)
+                .deployment(deployment)
+                .host(host)
+                .asked(digest(said))
+                .command(digest(said.workload()))
+                .labels(labels)
+                .at(said.base())
+                .snapshots(said.snapshots())
+                .rules(said.rules().equals(Rules.NONE) ? null : said.rules())
+                .build();
     }
 
     private static String digest(Object spec) {
@@ -126,50 +108,32 @@ public record VmEntry(
     }
 
     public VmEntry with(ResolvedSpec other) {
-        return new VmEntry(
-                other, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, revision, drift);
+        return toBuilder().spec(other).build();
     }
 
     /** Returns a copy that is pinned to the host with that name. */
     public VmEntry pinnedTo(String other) {
-        return new VmEntry(
-                spec, deployment, other, asked, command, labels, passing, at, first, snapshots, rules, revision, drift);
+        return toBuilder().host(other).build();
     }
 
     /** Returns a copy with other labels. */
     public VmEntry labelled(Map<String, String> others) {
-        return new VmEntry(
-                spec, deployment, host, asked, command, others, passing, at, first, snapshots, rules, revision, drift);
+        return toBuilder().labels(others).build();
     }
 
     /** Returns a copy with another snapshot schedule, or with none if {@code other} is null. */
     public VmEntry scheduled(SnapshotPolicy other) {
-        return new VmEntry(
-                spec, deployment, host, asked, command, labels, passing, at, first, other, rules, revision, drift);
+        return toBuilder().snapshots(other).build();
     }
 
     /** Returns a copy that is removed when the VM exits. */
     public VmEntry thatPasses() {
-        return new VmEntry(
-                spec, deployment, host, asked, command, labels, true, at, first, snapshots, rules, revision, drift);
+        return toBuilder().passing(true).build();
     }
 
     /** Returns a copy whose latest snapshot is {@code snapshot}. */
     public VmEntry at(String snapshot) {
-        return new VmEntry(
-                spec,
-                deployment,
-                host,
-                asked,
-                command,
-                labels,
-                passing,
-                snapshot,
-                first,
-                snapshots,
-                rules,
-                revision,
-                drift);
+        return toBuilder().at(snapshot).build();
     }
 
     /** Returns this VM restored to a snapshot. If the snapshot has no memory, a VM of a deployment boots its current revision. */
@@ -192,20 +156,7 @@ public record VmEntry(
 
     /** Returns this entry for a VM that runs {@code restored}. The present spec becomes {@link #first}. */
     public VmEntry restoredAs(ResolvedSpec restored) {
-        return new VmEntry(
-                restored,
-                deployment,
-                host,
-                asked,
-                command,
-                labels,
-                passing,
-                at,
-                spec,
-                snapshots,
-                rules,
-                revision,
-                drift);
+        return toBuilder().spec(restored).first(spec).build();
     }
 
     /** Returns the fields in which a VM of a deployment may differ from the revision that it boots; empty if it runs that revision. */
@@ -313,34 +264,17 @@ public record VmEntry(
 
     /** Returns the entry as it was before any restore. */
     public VmEntry asMade() {
-        return first == null
-                ? this
-                : new VmEntry(
-                        first,
-                        deployment,
-                        host,
-                        asked,
-                        command,
-                        labels,
-                        passing,
-                        at,
-                        null,
-                        snapshots,
-                        rules,
-                        revision,
-                        drift);
+        return first == null ? this : toBuilder().spec(first).first(null).build();
     }
 
     /** Returns this entry with another revision, or with none if {@code other} is null. */
     public VmEntry running(VmRevision other) {
-        return new VmEntry(
-                spec, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, other, drift);
+        return toBuilder().revision(other).build();
     }
 
     /** Returns a copy with another {@link #drift}. */
     public VmEntry withDrift(List<String> fields) {
-        return new VmEntry(
-                spec, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, revision, fields);
+        return toBuilder().drift(fields).build();
     }
 
     /**
@@ -382,8 +316,7 @@ public record VmEntry(
 
     /** Returns a copy with other rules, or with none if {@code others} is null. */
     public VmEntry under(Rules others) {
-        return new VmEntry(
-                spec, deployment, host, asked, command, labels, passing, at, first, snapshots, others, revision, drift);
+        return toBuilder().rules(others).build();
     }
 
     /** Returns the rules, or the defaults if none are set. */
@@ -416,5 +349,129 @@ public record VmEntry(
                         volume.replicated() == null && (volume.readOnly() || asked.from() != Rules.Origin.SNAPSHOT))
                 .findFirst()
                 .map(volume -> "its volume " + volume.name() + " is not replicated");
+    }
+
+    /** Returns a builder with the defaults. */
+    public static Builder builder() {
+        return new Builder();
+    }
+
+    /** Returns a builder with the values of this record. */
+    public Builder toBuilder() {
+        return builder()
+                .spec(spec)
+                .deployment(deployment)
+                .host(host)
+                .asked(asked)
+                .command(command)
+                .labels(labels)
+                .passing(passing)
+                .at(at)
+                .first(first)
+                .snapshots(snapshots)
+                .rules(rules)
+                .revision(revision)
+                .drift(drift);
+    }
+
+    /** Creates and copies this record. Internal: not part of the supported API. */
+    public static final class Builder {
+        private ResolvedSpec spec;
+        private String deployment = "";
+        private String host = "";
+        private String asked;
+        private String command;
+        private Map<String, String> labels;
+        private Boolean passing;
+        private String at;
+        private ResolvedSpec first;
+        private SnapshotPolicy snapshots;
+        private Rules rules;
+        private VmRevision revision;
+        private List<String> drift;
+
+        private Builder() {}
+
+        public Builder spec(ResolvedSpec value) {
+            spec = value;
+            return this;
+        }
+
+        public Builder deployment(String value) {
+            deployment = value;
+            return this;
+        }
+
+        public Builder host(String value) {
+            host = value;
+            return this;
+        }
+
+        public Builder asked(String value) {
+            asked = value;
+            return this;
+        }
+
+        public Builder command(String value) {
+            command = value;
+            return this;
+        }
+
+        public Builder labels(Map<String, String> value) {
+            labels = value;
+            return this;
+        }
+
+        public Builder passing(Boolean value) {
+            passing = value;
+            return this;
+        }
+
+        public Builder at(String value) {
+            at = value;
+            return this;
+        }
+
+        public Builder first(ResolvedSpec value) {
+            first = value;
+            return this;
+        }
+
+        public Builder snapshots(SnapshotPolicy value) {
+            snapshots = value;
+            return this;
+        }
+
+        public Builder rules(Rules value) {
+            rules = value;
+            return this;
+        }
+
+        public Builder revision(VmRevision value) {
+            revision = value;
+            return this;
+        }
+
+        public Builder drift(List<String> value) {
+            drift = value;
+            return this;
+        }
+
+        public VmEntry build() {
+            return new VmEntry(
+                    spec,
+                    deployment,
+                    host,
+                    asked,
+                    command,
+                    labels,
+                    passing,
+                    at,
+                    first,
+                    snapshots,
+                    rules,
+                    revision,
+                    drift);
+        }
     }
 }

@@ -5,7 +5,6 @@ import dev.stardust.vm.spec.SnapshotPolicy;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.function.Function;
 import java.util.function.Predicate;
 
 /**
@@ -29,47 +28,27 @@ public record VmPolicy(Map<String, String> labels, Rules rules, SnapshotPolicy s
 
     /** Returns the part that a bundle carries. Restarts, placement and schedules are for each cluster to decide. */
     public VmPolicy portable() {
-        Rules none = Rules.NONE;
         return new VmPolicy(
                 labels,
-                new Rules(
-                        none.restart(),
-                        none.tries(),
-                        none.from(),
-                        none.stays(),
-                        none.priority(),
-                        none.require(),
-                        none.prefer(),
-                        none.with(),
-                        none.apart(),
-                        rules.gc(),
-                        rules.idleTimeoutS()),
+                Rules.builder()
+                        .gc(rules.gc())
+                        .idleTimeoutS(rules.idleTimeoutS())
+                        .build(),
                 null);
     }
 
     /**
-     * Returns the entry of a copy with these settings. The copy is not placed with or apart from the original's peers.
+     * Returns the entry of a copy with these settings.
      *
      * @param given whether the request for the copy sets a field of a deployment file, which then takes precedence
      */
     public VmEntry inheritedBy(VmEntry copy, Predicate<String> given) {
-        Rules own = copy.ruled();
-        Function<String, Rules> source = field -> given.test(field) ? own : rules;
-        Rules restarts = copy.passing() != null ? own : source.apply("restart");
-        Rules placement = source.apply("placement");
         boolean canSleep = SaveRestrictions.whySleepless(copy.spec()).isEmpty();
-        Rules merged = new Rules(
-                restarts.restart(),
-                restarts.tries(),
-                restarts.from(),
-                source.apply("rebalance").stays(),
-                source.apply("priority").priority(),
-                placement.require(),
-                placement.prefer(),
-                own.with(),
-                own.apart(),
-                source.apply("gc").gc(),
-                (canSleep ? source.apply("idleTimeout") : own).idleTimeoutS());
+        Rules merged = rules.inheritedBy(
+                copy.ruled(),
+                field -> given.test(field)
+                        || (field.equals("restart") && copy.passing() != null)
+                        || (field.equals("idleTimeout") && !canSleep));
         Map<String, String> all = new LinkedHashMap<>(labels);
         all.putAll(of(copy).labels());
         return copy.labelled(all.isEmpty() ? null : all)

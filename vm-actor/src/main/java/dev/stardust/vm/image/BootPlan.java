@@ -14,7 +14,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -67,19 +66,15 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
             Integer signal = config.stopSignal() == null
                     ? null
                     : Signals.number(config.stopSignal()).orElse(null);
-            Workload workload = new Workload(
-                    own ? config.command() : request.command(),
-                    config.variables(),
+            Workload workload = Workload.builder()
+                    .command(own ? config.command() : request.command())
+                    .variables(config.variables())
                     // Docker starts in the root directory, and images name their programs relative to it.
-                    config.folder() == null ? "/" : config.folder(),
-                    config.user(),
-                    Map.of(),
-                    false,
-                    false,
-                    null,
-                    null,
-                    own && config.entrypoint() > 0 ? config.entrypoint() : null,
-                    GuestSetup.stoppedBy(signal));
+                    .folder(config.folder() == null ? "/" : config.folder())
+                    .user(config.user())
+                    .entrypoint(own && config.entrypoint() > 0 ? config.entrypoint() : null)
+                    .setup(GuestSetup.stoppedBy(signal))
+                    .build();
             return shared(ImageBoot.WHOLE_DISK, rootType, ImageBoot.AGENT, "", workload);
         }
 
@@ -176,7 +171,7 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
         private Workload workload() {
             return request.command().isEmpty()
                     ? null
-                    : new Workload(request.command(), Map.of(), null, null, Map.of(), false, false, null);
+                    : Workload.builder().command(request.command()).build();
         }
 
         /** Plans a boot with one of the cluster's kernels. */

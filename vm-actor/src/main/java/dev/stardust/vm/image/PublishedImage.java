@@ -112,18 +112,14 @@ public record PublishedImage(
 
     private static void validate(Workload given) {
         Integer signal = given.guest().stopSignal();
-        require(given.equals(new Workload(
-                given.command(),
-                given.variables(),
-                given.folder(),
-                given.user(),
-                Map.of(),
-                false,
-                false,
-                null,
-                null,
-                given.entrypoint(),
-                GuestSetup.stoppedBy(signal))));
+        require(given.equals(Workload.builder()
+                .command(given.command())
+                .variables(given.variables())
+                .folder(given.folder())
+                .user(given.user())
+                .entrypoint(given.entrypoint())
+                .setup(GuestSetup.stoppedBy(signal))
+                .build()));
         require(signal == null || (signal >= 1 && signal <= MAX_SIGNAL));
         require(given.entrypoint() == null || given.entrypoint() >= 0);
         require(given.command().stream().allMatch(argument -> is(argument, TEXT)));

@@ -5,16 +5,20 @@ import com.fasterxml.jackson.annotation.JsonValue;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.BooleanNode;
 import com.fasterxml.jackson.databind.node.TextNode;
+import dev.stardust.vm.device.DeviceKind;
 import dev.stardust.vm.device.DeviceKinds;
+import dev.stardust.vm.device.DeviceOption;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
 /**
- * The optional devices and mounts of a VM, in addition to its disks and networks.
+ * The optional devices, mounts and settings of a VM. This record passes from the deployment file to the host as a whole,
+ * so it is the place for a new field whose change needs a restart. Other new fields belong in {@link Rules}.
  *
- * @param devices device settings, keyed by {@link dev.stardust.vm.device.DeviceKind#key}
+ * @param devices device settings, keyed by {@link DeviceKind#key}
  * @param volumes named volumes, which outlive the VM
  * @param folders shared host directories
  * @param persistentMemory the VM's persistent memory, or null
@@ -31,7 +35,10 @@ public record Extras(
         Hardware hardware,
         Boolean dedup) {
     /** No optional devices or mounts. */
-    public static final Extras NONE = new Extras(Map.of(), List.of());
+    public static final Extras NONE = builder().build();
+
+    /** The fields that a container cannot use, apart from the devices. */
+    static final List<String> VM_ONLY = List.of("maxCpus", "maxMemory", "sockets", "persistentMemory", "secureBoot");
 
     private static final String CD = "cd";
     private static final String VSOCK = "vsock";
@@ -47,29 +54,9 @@ public record Extras(
         shape = shape == null ? Shape.DEFAULT : shape;
     }
 
-    /** Creates a value with the default for deduplication. */
-    public Extras(
-            Map<String, JsonNode> devices,
-            List<VolumeMount> volumes,
-            List<FolderMount> folders,
-            PersistentMemory persistentMemory,
-            Shape shape,
-            Hardware hardware) {
-        this(devices, volumes, folders, persistentMemory, shape, hardware, null);
-    }
-
-    /** Creates a value with the default shape. */
-    public Extras(
-            Map<String, JsonNode> devices,
-            List<VolumeMount> volumes,
-            List<FolderMount> folders,
-            PersistentMemory persistentMemory) {
-        this(devices, volumes, folders, persistentMemory, null, null);
-    }
-
     /** Creates a value without persistent memory. */
     public Extras(Map<String, JsonNode> devices, List<VolumeMount> volumes, List<FolderMount> folders) {
-        this(devices, volumes, folders, null);
+        this(devices, volumes, folders, null, null, null, null);
     }
 
     /** Creates a value without host directories. */
@@ -77,7 +64,36 @@ public record Extras(
         this(devices, volumes, List.of());
     }
 
-    /** Serializes devices and mounts as one flat JSON object. */
+    /** Reads these fields of a VM in a deployment file. Errors are recorded in the reader. */
+    static Extras read(FieldReader in, int cpus, int memoryMib) {
+        Map<String, JsonNode> devices = readDevices(in);
+        VolumeFields mounts = VolumeFields.read(in, in.has("count"));
+        PersistentMemory persistent = PersistentMemoryFields.read(
+                in, memoryMib, devices.get("balloon").asBoolean());
+        boolean dedup = in.flag("dedup", true);
+        return builder()
+                .devices(devices)
+                .volumes(mounts.volumes())
+                .folders(mounts.folders())
+                .persistentMemory(persistent)
+                .dedup(in.has("dedup") ? dedup : null)
+                .shape(VmLimits.readShape(in, cpus, memoryMib))
+                .build();
+    }
+
+    private static Map<String, JsonNode> readDevices(FieldReader in) {
+        Map<String, JsonNode> devices = new HashMap<>();
+        for (DeviceKind kind : DeviceKinds.ALL) {
+            DeviceOption option = kind.option();
+            JsonNode wanted = option.isFlag()
+                    ? BooleanNode.valueOf(in.flag(option.name(), false))
+                    : kind.wanted(in.text(option.name(), null, option.values(), option.rule()));
+            devices.put(kind.key(), wanted);
+        }
+        return devices;
+    }
+
+    /** Serializes everything as one flat JSON object. An unset field is omitted, so that existing digests stay valid. */
     @JsonValue
     Map<String, Object> json() {
         Map<String, Object> all = new LinkedHashMap<>();
@@ -122,19 +138,19 @@ public record Extras(
 
     /** Returns a copy with other volumes. */
     public Extras withVolumes(List<VolumeMount> others) {
-        return new Extras(devices, others, folders, persistentMemory, shape, hardware, dedup);
+        return toBuilder().volumes(others).build();
     }
 
     /** Returns a copy with another image name or manifest id in the CD drive. */
     public Extras withCd(String other) {
         Map<String, JsonNode> all = new LinkedHashMap<>(devices);
         all.put(CD, TextNode.valueOf(other));
-        return new Extras(all, volumes, folders, persistentMemory, shape, hardware, dedup);
+        return toBuilder().devices(all).build();
     }
 
     /** Returns a copy with other host directories. */
     public Extras withFolders(List<FolderMount> others) {
-        return new Extras(devices, volumes, others, persistentMemory, shape, hardware, dedup);
+        return toBuilder().folders(others).build();
     }
 
     /** Returns the regions that the VM starts with, or null. See {@link PersistentMemory#content}. */
@@ -144,31 +160,107 @@ public record Extras(
 
     /** Returns a copy whose persistent memory, if it has any, starts with that content. */
     public Extras withRegions(StoredSave content) {
-        return persistentMemory == null ? this : withPersistentMemory(persistentMemory.withContent(content));
-    }
-
-    /** Returns a copy with other persistent memory. */
-    public Extras withPersistentMemory(PersistentMemory other) {
-        return new Extras(devices, volumes, folders, other, shape, hardware, dedup);
+        return persistentMemory == null
+                ? this
+                : toBuilder()
+                        .persistentMemory(persistentMemory.withContent(content))
+                        .build();
     }
 
     /** Returns a copy with other hotplug limits or another topology. */
     public Extras withShape(Shape other) {
-        return new Extras(devices, volumes, folders, persistentMemory, other, hardware, dedup);
+        return toBuilder().shape(other).build();
     }
 
     /** Returns a copy with another machine, or with none if {@code other} is null. */
     public Extras withHardware(Hardware other) {
-        return new Extras(devices, volumes, folders, persistentMemory, shape, other, dedup);
+        return toBuilder().hardware(other).build();
     }
 
-    /** Returns a copy with another choice of deduplication, or with the default if {@code other} is null. */
-    public Extras withDedup(Boolean other) {
-        return new Extras(devices, volumes, folders, persistentMemory, shape, hardware, other);
+    /**
+     * Returns a copy without the host-side settings. The guest cannot see those, so they do not affect a cached boot, and a
+     * VM that starts from a snapshot or a base may override them.
+     */
+    public Extras withoutHostSettings() {
+        return toBuilder().dedup(null).build();
+    }
+
+    /** Returns a copy with the host-side settings that {@code request} sets. See {@link #withoutHostSettings}. */
+    public Extras overriddenBy(Extras request) {
+        return toBuilder().dedup(request.dedup == null ? dedup : request.dedup).build();
     }
 
     /** Whether the VM or one of its volumes sets {@code dedup}. */
     public boolean setsDedup() {
         return dedup != null || volumes.stream().anyMatch(volume -> volume.dedup() != null);
+    }
+
+    /** Returns a builder with the defaults. */
+    public static Builder builder() {
+        return new Builder();
+    }
+
+    /** Returns a builder with the values of this record. */
+    public Builder toBuilder() {
+        return builder()
+                .devices(devices)
+                .volumes(volumes)
+                .folders(folders)
+                .persistentMemory(persistentMemory)
+                .shape(shape)
+                .hardware(hardware)
+                .dedup(dedup);
+    }
+
+    /** Creates and copies this record. Internal: not part of the supported API. */
+    public static final class Builder {
+        private Map<String, JsonNode> devices = Map.of();
+        private List<VolumeMount> volumes;
+        private List<FolderMount> folders;
+        private PersistentMemory persistentMemory;
+        private Shape shape;
+        private Hardware hardware;
+        private Boolean dedup;
+
+        private Builder() {}
+
+        public Builder devices(Map<String, JsonNode> value) {
+            devices = value;
+            return this;
+        }
+
+        public Builder volumes(List<VolumeMount> value) {
+            volumes = value;
+            return this;
+        }
+
+        public Builder folders(List<FolderMount> value) {
+            folders = value;
+            return this;
+        }
+
+        public Builder persistentMemory(PersistentMemory value) {
+            persistentMemory = value;
+            return this;
+        }
+
+        public Builder shape(Shape value) {
+            shape = value;
+            return this;
+        }
+
+        public Builder hardware(Hardware value) {
+            hardware = value;
+            return this;
+        }
+
+        public Builder dedup(Boolean value) {
+            dedup = value;
+            return this;
+        }
+
+        public Extras build() {
+            return new Extras(devices, volumes, folders, persistentMemory, shape, hardware, dedup);
+        }
     }
 }

@@ -6,11 +6,13 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.OptionalInt;
 import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 
 /**
  * The restart policy, placement constraints and garbage collection policy of a VM. Changing them does not change the VM
- * itself.
+ * itself, so this record is the place for a new field whose change needs no restart. Other new fields belong in {@link Extras}.
  *
  * @param tries the maximum number of restarts after consecutive failures; 0 for no limit
  * @param stays whether rebalancing skips the VM
@@ -35,8 +37,7 @@ public record Rules(
         GcPolicy gc,
         @JsonInclude(JsonInclude.Include.NON_NULL) Integer idleTimeoutS) {
     /** The defaults: no restarts and no constraints. */
-    public static final Rules NONE =
-            new Rules(Restart.NEVER, 0, Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false);
+    public static final Rules NONE = builder().build();
 
     /** Matches the key or the value of a host label. */
     public static final Pattern LABEL = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._/-]{0,62}");
@@ -44,6 +45,9 @@ public record Rules(
     public static final int MOST_LABELS = 32;
     public static final String LABEL_RULE =
             "a label's key and value must each be 1 to 63 letters, digits, '.', '_', '/' or '-'";
+
+    /** The fields that a container cannot use. */
+    static final List<String> VM_ONLY = List.of("gc", "idleTimeout");
 
     private static final Pattern RESTART =
             Pattern.compile("never|no|always|unless-stopped|on-failure(:[1-9][0-9]{0,3})?");
@@ -72,21 +76,6 @@ public record Rules(
         prefer = new TreeMap<>(prefer);
     }
 
-    /** Creates rules without an idle timeout. */
-    public Rules(
-            Restart restart,
-            int tries,
-            Origin from,
-            boolean stays,
-            int priority,
-            Map<String, String> require,
-            Map<String, String> prefer,
-            String with,
-            boolean apart,
-            GcPolicy gc) {
-        this(restart, tries, from, stays, priority, require, prefer, with, apart, gc, null);
-    }
-
     /** Creates rules without a garbage collection policy. */
     public Rules(
             Restart restart,
@@ -98,7 +87,7 @@ public record Rules(
             Map<String, String> prefer,
             String with,
             boolean apart) {
-        this(restart, tries, from, stays, priority, require, prefer, with, apart, null);
+        this(restart, tries, from, stays, priority, require, prefer, with, apart, null, null);
     }
 
     /** Returns the garbage collection policy, or the default if none is set. */
@@ -128,20 +117,46 @@ public record Rules(
         Node node = vm.map("placement");
         FieldReader place = new FieldReader(
                 vm.errors(), vm.path("placement"), node == null ? new Node.MapNode(null, List.of()) : node);
-        Rules rules = new Rules(
-                when,
-                restart.size() == 1 ? 0 : Integer.parseInt(restart.get(1)),
-                from,
-                stays,
-                priority,
-                place.texts("require", MOST_LABELS, LABEL, LABEL, LABEL_RULE),
-                place.texts("prefer", MOST_LABELS, LABEL, LABEL, LABEL_RULE),
-                place.text("with", null, VmFields.NAME, "a VM name"),
-                place.flag("apart", false),
-                GcPolicy.read(vm),
-                idleTimeoutS.isPresent() ? idleTimeoutS.getAsInt() : null);
+        Rules rules = builder()
+                .restart(when)
+                .tries(restart.size() == 1 ? 0 : Integer.parseInt(restart.get(1)))
+                .from(from)
+                .stays(stays)
+                .priority(priority)
+                .require(place.texts("require", MOST_LABELS, LABEL, LABEL, LABEL_RULE))
+                .prefer(place.texts("prefer", MOST_LABELS, LABEL, LABEL, LABEL_RULE))
+                .with(place.text("with", null, VmFields.NAME, "a VM name"))
+                .apart(place.flag("apart", false))
+                .gc(GcPolicy.read(vm))
+                .idleTimeoutS(idleTimeoutS.isPresent() ? idleTimeoutS.getAsInt() : null)
+                .build();
         place.finish();
         return rules;
+    }
+
+    /**
+     * Returns the rules of a copy of this VM. The copy is not placed with or apart from the original's peers.
+     *
+     * @param own the rules in the request for the copy
+     * @param keepsOwn whether the copy takes a field of a deployment file from {@code own}
+     */
+    public Rules inheritedBy(Rules own, Predicate<String> keepsOwn) {
+        Function<String, Rules> source = field -> keepsOwn.test(field) ? own : this;
+        Rules restarts = source.apply("restart");
+        Rules placement = source.apply("placement");
+        return toBuilder()
+                .restart(restarts.restart)
+                .tries(restarts.tries)
+                .from(restarts.from)
+                .stays(source.apply("rebalance").stays)
+                .priority(source.apply("priority").priority)
+                .require(placement.require)
+                .prefer(placement.prefer)
+                .with(own.with)
+                .apart(own.apart)
+                .gc(source.apply("gc").gc)
+                .idleTimeoutS(source.apply("idleTimeout").idleTimeoutS)
+                .build();
     }
 
     private static String constant(String word) {
@@ -151,5 +166,102 @@ public record Rules(
     /** Returns the restart policy as written in a deployment file. */
     public String restartWords() {
         return restart.name().toLowerCase(Locale.ROOT).replace('_', '-') + (tries == 0 ? "" : ":" + tries);
+    }
+
+    /** Returns a builder with the defaults. */
+    public static Builder builder() {
+        return new Builder();
+    }
+
+    /** Returns a builder with the values of this record. */
+    public Builder toBuilder() {
+        return builder()
+                .restart(restart)
+                .tries(tries)
+                .from(from)
+                .stays(stays)
+                .priority(priority)
+                .require(require)
+                .prefer(prefer)
+                .with(with)
+                .apart(apart)
+                .gc(gc)
+                .idleTimeoutS(idleTimeoutS);
+    }
+
+    /** Creates and copies this record. Internal: not part of the supported API. */
+    public static final class Builder {
+        private Restart restart = Restart.NEVER;
+        private int tries;
+        private Origin from = Origin.IMAGE;
+        private boolean stays;
+        private int priority;
+        private Map<String, String> require = Map.of();
+        private Map<String, String> prefer = Map.of();
+        private String with;
+        private boolean apart;
+        private GcPolicy gc;
+        private Integer idleTimeoutS;
+
+        private Builder() {}
+
+        public Builder restart(Restart value) {
+            restart = value;
+            return this;
+        }
+
+        public Builder tries(int value) {
+            tries = value;
+            return this;
+        }
+
+        public Builder from(Origin value) {
+            from = value;
+            return this;
+        }
+
+        public Builder stays(boolean value) {
+            stays = value;
+            return this;
+        }
+
+        public Builder priority(int value) {
+            priority = value;
+            return this;
+        }
+
+        public Builder require(Map<String, String> value) {
+            require = value;
+            return this;
+        }
+
+        public Builder prefer(Map<String, String> value) {
+            prefer = value;
+            return this;
+        }
+
+        public Builder with(String value) {
+            with = value;
+            return this;
+        }
+
+        public Builder apart(boolean value) {
+            apart = value;
+            return this;
+        }
+
+        public Builder gc(GcPolicy value) {
+            gc = value;
+            return this;
+        }
+
+        public Builder idleTimeoutS(Integer value) {
+            idleTimeoutS = value;
+            return this;
+        }
+
+        public Rules build() {
+            return new Rules(restart, tries, from, stays, priority, require, prefer, with, apart, gc, idleTimeoutS);
+        }
     }
 }

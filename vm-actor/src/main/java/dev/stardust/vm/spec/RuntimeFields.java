@@ -10,23 +10,8 @@ import java.util.stream.Stream;
 final class RuntimeFields {
     private static final Pattern RUNTIME = Pattern.compile("vm|container");
     private static final Pattern HYPERVISOR = Pattern.compile("auto|kvm|qemu");
-    private static final List<String> VM_ONLY = List.of(
-            "hypervisor",
-            "cpu",
-            "kernel",
-            "initrd",
-            "modules",
-            "boot",
-            "cmdline",
-            "fastBoot",
-            "disks",
-            "maxCpus",
-            "maxMemory",
-            "sockets",
-            "persistentMemory",
-            "secureBoot",
-            "gc",
-            "idleTimeout");
+    private static final List<String> VM_ONLY =
+            List.of("hypervisor", "cpu", "kernel", "initrd", "modules", "boot", "cmdline", "fastBoot", "disks");
 
     private RuntimeFields() {}
 
@@ -41,8 +26,10 @@ final class RuntimeFields {
         if (runtime.equals("vm")) {
             return Hypervisor.valueOf(hypervisor.toUpperCase(Locale.ROOT));
         }
-        Stream.concat(VM_ONLY.stream(), DeviceKinds.ALL.stream().map(kind -> kind.option()
-                        .name()))
+        List<String> devices =
+                DeviceKinds.ALL.stream().map(kind -> kind.option().name()).toList();
+        Stream.of(VM_ONLY, Extras.VM_ONLY, Rules.VM_ONLY, devices)
+                .flatMap(List::stream)
                 .filter(in::has)
                 .forEach(field ->
                         in.error(field, "applies only to VMs, not to containers: omit it, or use the runtime vm"));

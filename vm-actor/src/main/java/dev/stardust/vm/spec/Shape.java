@@ -26,7 +26,7 @@ public record Shape(
         List<Integer> socketCpus,
         List<Integer> nodeMemoryMib,
         List<String> detached) {
-    public static final Shape DEFAULT = new Shape(0, 0, 1, List.of(), List.of(), List.of());
+    public static final Shape DEFAULT = builder().build();
 
     public Shape {
         socketCpus = List.copyOf(socketCpus);
@@ -67,11 +67,11 @@ public record Shape(
     }
 
     public Shape withSocketCpus(List<Integer> counts) {
-        return new Shape(maxCpus, maxMemoryMib, sockets, counts, nodeMemoryMib, detached);
+        return toBuilder().socketCpus(counts).build();
     }
 
     public Shape withNodeMemory(List<Integer> sizesMib) {
-        return new Shape(maxCpus, maxMemoryMib, sockets, socketCpus, sizesMib, detached);
+        return toBuilder().nodeMemoryMib(sizesMib).build();
     }
 
     public Shape withAttached(String device, boolean attached) {
@@ -80,7 +80,7 @@ public record Shape(
         if (!attached) {
             others.add(device);
         }
-        return new Shape(maxCpus, maxMemoryMib, sockets, socketCpus, nodeMemoryMib, others);
+        return toBuilder().detached(others).build();
     }
 
     /** Returns the fields of a deployment file in which two shapes differ. */
@@ -99,5 +99,67 @@ public record Shape(
                 .filter(device -> isAttached(device) != other.isAttached(device))
                 .map(device -> device.startsWith("disk-") ? "disks" : "networks");
         return Stream.concat(settings, devices).sorted().distinct().toList();
+    }
+
+    /** Returns a builder with the defaults. */
+    public static Builder builder() {
+        return new Builder();
+    }
+
+    /** Returns a builder with the values of this record. */
+    public Builder toBuilder() {
+        return builder()
+                .maxCpus(maxCpus)
+                .maxMemoryMib(maxMemoryMib)
+                .sockets(sockets)
+                .socketCpus(socketCpus)
+                .nodeMemoryMib(nodeMemoryMib)
+                .detached(detached);
+    }
+
+    /** Creates and copies this record. Internal: not part of the supported API. */
+    public static final class Builder {
+        private int maxCpus;
+        private int maxMemoryMib;
+        private int sockets = 1;
+        private List<Integer> socketCpus = List.of();
+        private List<Integer> nodeMemoryMib = List.of();
+        private List<String> detached = List.of();
+
+        private Builder() {}
+
+        public Builder maxCpus(int value) {
+            maxCpus = value;
+            return this;
+        }
+
+        public Builder maxMemoryMib(int value) {
+            maxMemoryMib = value;
+            return this;
+        }
+
+        public Builder sockets(int value) {
+            sockets = value;
+            return this;
+        }
+
+        public Builder socketCpus(List<Integer> value) {
+            socketCpus = value;
+            return this;
+        }
+
+        public Builder nodeMemoryMib(List<Integer> value) {
+            nodeMemoryMib = value;
+            return this;
+        }
+
+        public Builder detached(List<String> value) {
+            detached = value;
+            return this;
+        }
+
+        public Shape build() {
+            return new Shape(maxCpus, maxMemoryMib, sockets, socketCpus, nodeMemoryMib, detached);
+        }
     }
 }

@@ -1,16 +1,10 @@
 package dev.stardust.vm.spec;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.BooleanNode;
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.memory.MemoryLayout;
-import dev.stardust.vm.device.DeviceKind;
-import dev.stardust.vm.device.DeviceKinds;
-import dev.stardust.vm.device.DeviceOption;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -80,14 +74,7 @@ final class VmFields {
         Boot boot = boot(in);
         List<VmSpec.Disk> disks = disks(in, image);
         List<VmSpec.Network> networks = NetworkFields.read(in, in.has("count"));
-        Map<String, JsonNode> devices = devices(in);
-        VolumeFields mounts = VolumeFields.read(in, in.has("count"));
-        PersistentMemory persistent = PersistentMemoryFields.read(
-                in, memoryMib, devices.get("balloon").asBoolean());
-        boolean dedup = in.flag("dedup", true);
-        Extras extras = new Extras(devices, mounts.volumes(), mounts.folders(), persistent)
-                .withShape(VmLimits.readShape(in, cpus.count(), memoryMib))
-                .withDedup(in.has("dedup") ? dedup : null);
+        Extras extras = Extras.read(in, cpus.count(), memoryMib);
         Rules rules = Rules.read(in);
         boolean strict =
                 in.text("isolation", "shared", ISOLATION, "shared or strict").equals("strict");
@@ -118,25 +105,26 @@ final class VmFields {
         if (name.isEmpty()) {
             return List.of();
         }
-        VmSpec spec = new VmSpec(
-                name,
-                base,
-                memoryMib,
-                cpus,
-                boot,
-                disks,
-                networks,
-                extras,
-                strict,
-                labels,
-                spread,
-                hypervisor,
-                workload,
-                snapshots,
-                rules);
+        VmSpec spec = VmSpec.builder()
+                .name(name)
+                .base(base)
+                .memoryMib(memoryMib)
+                .cpus(cpus)
+                .boot(boot)
+                .disks(disks)
+                .networks(networks)
+                .extras(extras)
+                .strict(strict)
+                .labels(labels)
+                .spread(spread)
+                .hypervisor(hypervisor)
+                .workload(workload)
+                .snapshots(snapshots)
+                .rules(rules)
+                .build();
         return in.has("count")
                 ? IntStream.rangeClosed(1, count)
-                        .mapToObj(i -> spec.named(name + "-" + i))
+                        .mapToObj(i -> spec.toBuilder().name(name + "-" + i).build())
                         .toList()
                 : List.of(spec);
     }
@@ -162,18 +150,6 @@ final class VmFields {
                     .forEach(path ->
                             in.error("tmpfs", "this tmpfs would hide the volume or host directory mounted at " + path));
         }
-    }
-
-    private static Map<String, JsonNode> devices(FieldReader in) {
-        Map<String, JsonNode> devices = new HashMap<>();
-        for (DeviceKind kind : DeviceKinds.ALL) {
-            DeviceOption option = kind.option();
-            JsonNode wanted = option.isFlag()
-                    ? BooleanNode.valueOf(in.flag(option.name(), false))
-                    : kind.wanted(in.text(option.name(), null, option.values(), option.rule()));
-            devices.put(kind.key(), wanted);
-        }
-        return devices;
     }
 
     private static Boot boot(FieldReader in) {

@@ -1,7 +1,6 @@
 package dev.stardust.vm.spec;
 
 import dev.stardust.hypervisor.memory.MemoryLayout;
-import java.util.List;
 
 /**
  * The limits on a VM's size and devices, which hold at its creation and for later changes. Internal: not part of the
@@ -36,7 +35,11 @@ public final class VmLimits {
         if (cpus > MAX_CPUS / sockets * sockets) {
             in.error("cpus", sockets + " sockets hold at most " + MAX_CPUS / sockets * sockets + " vCPUs, got " + cpus);
         }
-        Shape shape = new Shape(maxCpus, maxMemoryMib, sockets, List.of(), List.of(), List.of());
+        Shape shape = Shape.builder()
+                .maxCpus(maxCpus)
+                .maxMemoryMib(maxMemoryMib)
+                .sockets(sockets)
+                .build();
         if (in.has("base")) {
             shape.differences(Shape.DEFAULT)
                     .forEach(

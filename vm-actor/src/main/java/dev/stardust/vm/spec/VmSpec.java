@@ -53,22 +53,7 @@ public record VmSpec(
 
     /** Returns a copy with other vCPUs. */
     public VmSpec with(Cpus other) {
-        return new VmSpec(
-                name,
-                base,
-                memoryMib,
-                other,
-                boot,
-                disks,
-                networks,
-                extras,
-                strict,
-                labels,
-                spread,
-                hypervisor,
-                workload,
-                snapshots,
-                rules);
+        return toBuilder().cpus(other).build();
     }
 
     /** Creates a spec without a restart policy or placement constraints. */
@@ -164,22 +149,143 @@ public record VmSpec(
         }
     }
 
-    VmSpec named(String other) {
-        return new VmSpec(
-                other,
-                base,
-                memoryMib,
-                cpus,
-                boot,
-                disks,
-                networks,
-                extras,
-                strict,
-                labels,
-                spread,
-                hypervisor,
-                workload,
-                snapshots,
-                rules);
+    /** Returns a builder with the defaults. */
+    static Builder builder() {
+        return new Builder();
+    }
+
+    /** Returns a builder with the values of this record. */
+    Builder toBuilder() {
+        return builder()
+                .name(name)
+                .base(base)
+                .memoryMib(memoryMib)
+                .cpus(cpus)
+                .boot(boot)
+                .disks(disks)
+                .networks(networks)
+                .extras(extras)
+                .strict(strict)
+                .labels(labels)
+                .spread(spread)
+                .hypervisor(hypervisor)
+                .workload(workload)
+                .snapshots(snapshots)
+                .rules(rules);
+    }
+
+    /** Creates and copies this record. */
+    static final class Builder {
+        private String name;
+        private String base;
+        private int memoryMib;
+        private Cpus cpus = Cpus.ONE;
+        private Boot boot;
+        private List<Disk> disks = List.of();
+        private List<Network> networks = List.of();
+        private Extras extras = Extras.NONE;
+        private boolean strict;
+        private Map<String, String> labels = Map.of();
+        private String spread;
+        private Hypervisor hypervisor = Hypervisor.AUTO;
+        private Workload workload = Workload.OF_IMAGE;
+        private SnapshotPolicy snapshots;
+        private Rules rules = Rules.NONE;
+
+        private Builder() {}
+
+        Builder name(String value) {
+            name = value;
+            return this;
+        }
+
+        Builder base(String value) {
+            base = value;
+            return this;
+        }
+
+        Builder memoryMib(int value) {
+            memoryMib = value;
+            return this;
+        }
+
+        Builder cpus(Cpus value) {
+            cpus = value;
+            return this;
+        }
+
+        Builder boot(Boot value) {
+            boot = value;
+            return this;
+        }
+
+        Builder disks(List<Disk> value) {
+            disks = value;
+            return this;
+        }
+
+        Builder networks(List<Network> value) {
+            networks = value;
+            return this;
+        }
+
+        Builder extras(Extras value) {
+            extras = value;
+            return this;
+        }
+
+        Builder strict(boolean value) {
+            strict = value;
+            return this;
+        }
+
+        Builder labels(Map<String, String> value) {
+            labels = value;
+            return this;
+        }
+
+        Builder spread(String value) {
+            spread = value;
+            return this;
+        }
+
+        Builder hypervisor(Hypervisor value) {
+            hypervisor = value;
+            return this;
+        }
+
+        Builder workload(Workload value) {
+            workload = value;
+            return this;
+        }
+
+        Builder snapshots(SnapshotPolicy value) {
+            snapshots = value;
+            return this;
+        }
+
+        Builder rules(Rules value) {
+            rules = value;
+            return this;
+        }
+
+        VmSpec build() {
+            return new VmSpec(
+                    name,
+                    base,
+                    memoryMib,
+                    cpus,
+                    boot,
+                    disks,
+                    networks,
+                    extras,
+                    strict,
+                    labels,
+                    spread,
+                    hypervisor,
+                    workload,
+                    snapshots,
+                    rules);
+        }
     }
 }

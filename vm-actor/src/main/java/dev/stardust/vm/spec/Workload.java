@@ -35,7 +35,7 @@ public record Workload(
         Integer entrypoint,
         GuestSetup setup) {
     /** Takes everything from the image. */
-    public static final Workload OF_IMAGE = new Workload(List.of(), Map.of(), null, null, Map.of(), false, false, null);
+    public static final Workload OF_IMAGE = builder().build();
 
     public Workload {
         command = List.copyOf(command);
@@ -61,18 +61,17 @@ public record Workload(
     public Workload over(Workload image) {
         Map<String, String> all = new LinkedHashMap<>(image.variables());
         all.putAll(variables);
-        return new Workload(
-                command(image),
-                all,
-                folder == null ? image.folder() : folder,
-                user == null ? image.user() : user,
-                secrets,
-                terminal,
-                input,
-                health == null ? image.health() : health,
-                null,
-                null,
-                GuestSetup.over(setup, image.setup()));
+        return builder()
+                .command(command(image))
+                .variables(all)
+                .folder(folder == null ? image.folder() : folder)
+                .user(user == null ? image.user() : user)
+                .secrets(secrets)
+                .terminal(terminal)
+                .input(input)
+                .health(health == null ? image.health() : health)
+                .setup(GuestSetup.over(setup, image.setup()))
+                .build();
     }
 
     /**
@@ -93,11 +92,109 @@ public record Workload(
 
     /** Returns a copy with other secrets. */
     public Workload withSecrets(Map<String, String> others) {
-        return new Workload(command, variables, folder, user, others, terminal, input, health, args, entrypoint, setup);
+        return toBuilder().secrets(others).build();
     }
 
     /** Returns the guest settings, never null. */
     public GuestSetup guest() {
         return setup == null ? GuestSetup.NONE : setup;
+    }
+
+    /** Returns a builder with the defaults. */
+    public static Builder builder() {
+        return new Builder();
+    }
+
+    /** Returns a builder with the values of this record. */
+    public Builder toBuilder() {
+        return builder()
+                .command(command)
+                .variables(variables)
+                .folder(folder)
+                .user(user)
+                .secrets(secrets)
+                .terminal(terminal)
+                .input(input)
+                .health(health)
+                .args(args)
+                .entrypoint(entrypoint)
+                .setup(setup);
+    }
+
+    /** Creates and copies this record. Internal: not part of the supported API. */
+    public static final class Builder {
+        private List<String> command = List.of();
+        private Map<String, String> variables = Map.of();
+        private String folder;
+        private String user;
+        private Map<String, String> secrets = Map.of();
+        private boolean terminal;
+        private boolean input;
+        private HealthCheck health;
+        private List<String> args;
+        private Integer entrypoint;
+        private GuestSetup setup;
+
+        private Builder() {}
+
+        public Builder command(List<String> value) {
+            command = value;
+            return this;
+        }
+
+        public Builder variables(Map<String, String> value) {
+            variables = value;
+            return this;
+        }
+
+        public Builder folder(String value) {
+            folder = value;
+            return this;
+        }
+
+        public Builder user(String value) {
+            user = value;
+            return this;
+        }
+
+        public Builder secrets(Map<String, String> value) {
+            secrets = value;
+            return this;
+        }
+
+        public Builder terminal(boolean value) {
+            terminal = value;
+            return this;
+        }
+
+        public Builder input(boolean value) {
+            input = value;
+            return this;
+        }
+
+        public Builder health(HealthCheck value) {
+            health = value;
+            return this;
+        }
+
+        public Builder args(List<String> value) {
+            args = value;
+            return this;
+        }
+
+        public Builder entrypoint(Integer value) {
+            entrypoint = value;
+            return this;
+        }
+
+        public Builder setup(GuestSetup value) {
+            setup = value;
+            return this;
+        }
+
+        public Workload build() {
+            return new Workload(
+                    command, variables, folder, user, secrets, terminal, input, health, args, entrypoint, setup);
+        }
     }
 }

@@ -33,23 +33,24 @@ final class WorkloadFields {
 
     /** Errors are recorded in the reader. */
     static Workload read(FieldReader in) {
-        return new Workload(
-                texts(in, "command"),
-                in.texts("env", MAX_VARIABLES, VARIABLE, TEXT, "expected an environment variable like 'NAME: value'"),
-                in.text("workdir", null, PATH, "an absolute path in the guest"),
-                in.text("user", null, USER, "a user name or id in the guest"),
-                in.texts(
+        return Workload.builder()
+                .command(texts(in, "command"))
+                .variables(in.texts(
+                        "env", MAX_VARIABLES, VARIABLE, TEXT, "expected an environment variable like 'NAME: value'"))
+                .folder(in.text("workdir", null, PATH, "an absolute path in the guest"))
+                .user(in.text("user", null, USER, "a user name or id in the guest"))
+                .secrets(in.texts(
                         "secrets",
                         MAX_SECRETS,
                         SECRET,
                         PATH,
-                        "expected a secret like 'name: /absolute/path/on/the/host'"),
-                in.flag("tty", false),
-                in.flag("stdin", false),
-                health(in),
-                in.isList(ARGUMENTS) ? texts(in, ARGUMENTS) : null,
-                null,
-                SetupFields.read(in));
+                        "expected a secret like 'name: /absolute/path/on/the/host'"))
+                .terminal(in.flag("tty", false))
+                .input(in.flag("stdin", false))
+                .health(health(in))
+                .args(in.isList(ARGUMENTS) ? texts(in, ARGUMENTS) : null)
+                .setup(SetupFields.read(in))
+                .build();
     }
 
     private static HealthCheck health(FieldReader in) {

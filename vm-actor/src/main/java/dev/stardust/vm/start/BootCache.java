@@ -71,7 +71,12 @@ public final class BootCache {
     public CompletionStage<Void> add(String key, ResolvedSpec snapshot, long storedBytes, long pausedUs) {
         // A cached boot keeps only the part of the spec that its VMs share.
         ResolvedSpec shared = snapshot.bootAlone();
-        SnapshotEntry entry = new SnapshotEntry(shared, Instant.now().toString(), null, null, storedBytes, pausedUs);
+        SnapshotEntry entry = SnapshotEntry.builder()
+                .spec(shared)
+                .made(Instant.now().toString())
+                .ownBytes(storedBytes)
+                .pausedUs(pausedUs)
+                .build();
         return catalog.change("saving a cached boot", picture -> {
             List<Op> then = new ArrayList<>(List.of(Kind.BOOTS.put(key, entry)));
             Map<String, SnapshotEntry> all = picture.all(Kind.BOOTS);

@@ -74,7 +74,7 @@ public final class BootKey {
                         .map(disk -> disk.manifest() + (disk.readOnly() ? " ro" : ""))
                         .toList(),
                 spec.networks().stream().map(Nic::mtu).toList(),
-                spec.extras().withDedup(null));
+                spec.extras().withoutHostSettings());
         return Optional.of(
                 Blake3.hash(Json.write(seen).getBytes(StandardCharsets.UTF_8)).hex());
     }

@@ -187,23 +187,24 @@ public final class MachineRequests {
         ResolvedSpec spec = vm.spec();
         Hardware hardware = spec.extras().hardware();
         ResolvedSpec atBoot = hardware == null ? spec : spec.sized(hardware.bootCpus(), hardware.bootMemoryMib());
-        return new CreateMachine(
-                vm.name(),
-                vm.epoch(),
-                atBoot.memoryMib(),
-                atBoot.cpus(),
-                boot,
-                base,
-                directories.serialLog(vm.name()).toString(),
-                files,
-                devices,
-                hypervisors.accelerator(spec),
-                tag,
-                persistentBlock(spec),
-                hardware == null ? null : hardware.layout(),
-                window,
-                spec.hypervisor() == Hypervisor.CONTAINER,
-                ksm ? true : null);
+        return CreateMachine.builder()
+                .vm(vm.name())
+                .epoch(vm.epoch())
+                .memoryMib(atBoot.memoryMib())
+                .cpus(atBoot.cpus())
+                .boot(boot)
+                .base(base)
+                .serialLog(directories.serialLog(vm.name()).toString())
+                .disks(files)
+                .devices(devices)
+                .qemu(hypervisors.accelerator(spec))
+                .tag(tag)
+                .persistent(persistentBlock(spec))
+                .layout(hardware == null ? null : hardware.layout())
+                .window(window)
+                .container(spec.hypervisor() == Hypervisor.CONTAINER)
+                .ksm(ksm ? true : null)
+                .build();
     }
 
     private PersistentBlock persistentBlock(ResolvedSpec spec) {

@@ -74,57 +74,6 @@ public record CreateMachine(
         tag = checkedTag(tag);
     }
 
-    /** Creates a request without a DAX window. */
-    public CreateMachine(
-            String vm,
-            long epoch,
-            int memoryMib,
-            Cpus cpus,
-            Boot boot,
-            String base,
-            String serialLog,
-            List<DiskFiles> disks,
-            Devices devices,
-            Accelerator qemu,
-            String tag,
-            PersistentBlock persistent,
-            MachineLayout layout) {
-        this(
-                vm,
-                epoch,
-                memoryMib,
-                cpus,
-                boot,
-                base,
-                serialLog,
-                disks,
-                devices,
-                qemu,
-                tag,
-                persistent,
-                layout,
-                null,
-                false,
-                null);
-    }
-
-    /** Creates a request with fixed hardware. */
-    public CreateMachine(
-            String vm,
-            long epoch,
-            int memoryMib,
-            Cpus cpus,
-            Boot boot,
-            String base,
-            String serialLog,
-            List<DiskFiles> disks,
-            Devices devices,
-            Accelerator qemu,
-            String tag,
-            PersistentBlock persistent) {
-        this(vm, epoch, memoryMib, cpus, boot, base, serialLog, disks, devices, qemu, tag, persistent, null);
-    }
-
     /** Creates a request without persistent memory. */
     public CreateMachine(
             String vm,
@@ -138,7 +87,9 @@ public record CreateMachine(
             Devices devices,
             Accelerator qemu,
             String tag) {
-        this(vm, epoch, memoryMib, cpus, boot, base, serialLog, disks, devices, qemu, tag, null);
+        this(
+                vm, epoch, memoryMib, cpus, boot, base, serialLog, disks, devices, qemu, tag, null, null, null, false,
+                null);
     }
 
     /** Creates a request for Stardust's own VMM. */
@@ -158,23 +109,7 @@ public record CreateMachine(
 
     /** Returns a copy for another VM, with the same files. */
     CreateMachine named(String other, long otherEpoch) {
-        return new CreateMachine(
-                other,
-                otherEpoch,
-                memoryMib,
-                cpus,
-                boot,
-                base,
-                serialLog,
-                disks,
-                devices,
-                qemu,
-                tag,
-                persistent,
-                layout,
-                window,
-                container,
-                ksm);
+        return toBuilder().vm(other).epoch(otherEpoch).build();
     }
 
     boolean mergesPages() {
@@ -227,23 +162,7 @@ public record CreateMachine(
 
     /** Returns this machine after a hotplug operation. */
     CreateMachine changed(List<DiskFiles> newDisks, Devices newDevices, MachineLayout newLayout) {
-        return new CreateMachine(
-                vm,
-                epoch,
-                memoryMib,
-                cpus,
-                boot,
-                base,
-                serialLog,
-                newDisks,
-                newDevices,
-                qemu,
-                tag,
-                persistent,
-                newLayout,
-                window,
-                container,
-                ksm);
+        return toBuilder().disks(newDisks).devices(newDevices).layout(newLayout).build();
     }
 
     /** Whether the base or the DAX window is loaded lazily, which requires a dedicated worker. */
@@ -269,6 +188,154 @@ public record CreateMachine(
     private static void require(boolean holds, String what) {
         if (!holds) {
             throw new IllegalArgumentException(what);
+        }
+    }
+
+    /** Returns a builder with the defaults. */
+    public static Builder builder() {
+        return new Builder();
+    }
+
+    /** Returns a builder with the values of this record. */
+    public Builder toBuilder() {
+        return builder()
+                .vm(vm)
+                .epoch(epoch)
+                .memoryMib(memoryMib)
+                .cpus(cpus)
+                .boot(boot)
+                .base(base)
+                .serialLog(serialLog)
+                .disks(disks)
+                .devices(devices)
+                .qemu(qemu)
+                .tag(tag)
+                .persistent(persistent)
+                .layout(layout)
+                .window(window)
+                .container(container)
+                .ksm(ksm);
+    }
+
+    /** Creates and copies this record. Internal: not part of the supported API. */
+    public static final class Builder {
+        private String vm;
+        private long epoch;
+        private int memoryMib;
+        private Cpus cpus;
+        private Boot boot;
+        private String base;
+        private String serialLog;
+        private List<DiskFiles> disks;
+        private Devices devices;
+        private Accelerator qemu;
+        private String tag;
+        private PersistentBlock persistent;
+        private MachineLayout layout;
+        private DaxWindow window;
+        private boolean container;
+        private Boolean ksm;
+
+        private Builder() {}
+
+        public Builder vm(String value) {
+            vm = value;
+            return this;
+        }
+
+        public Builder epoch(long value) {
+            epoch = value;
+            return this;
+        }
+
+        public Builder memoryMib(int value) {
+            memoryMib = value;
+            return this;
+        }
+
+        public Builder cpus(Cpus value) {
+            cpus = value;
+            return this;
+        }
+
+        public Builder boot(Boot value) {
+            boot = value;
+            return this;
+        }
+
+        public Builder base(String value) {
+            base = value;
+            return this;
+        }
+
+        public Builder serialLog(String value) {
+            serialLog = value;
+            return this;
+        }
+
+        public Builder disks(List<DiskFiles> value) {
+            disks = value;
+            return this;
+        }
+
+        public Builder devices(Devices value) {
+            devices = value;
+            return this;
+        }
+
+        public Builder qemu(Accelerator value) {
+            qemu = value;
+            return this;
+        }
+
+        public Builder tag(String value) {
+            tag = value;
+            return this;
+        }
+
+        public Builder persistent(PersistentBlock value) {
+            persistent = value;
+            return this;
+        }
+
+        public Builder layout(MachineLayout value) {
+            layout = value;
+            return this;
+        }
+
+        public Builder window(DaxWindow value) {
+            window = value;
+            return this;
+        }
+
+        public Builder container(boolean value) {
+            container = value;
+            return this;
+        }
+
+        public Builder ksm(Boolean value) {
+            ksm = value;
+            return this;
+        }
+
+        public CreateMachine build() {
+            return new CreateMachine(
+                    vm,
+                    epoch,
+                    memoryMib,
+                    cpus,
+                    boot,
+                    base,
+                    serialLog,
+                    disks,
+                    devices,
+                    qemu,
+                    tag,
+                    persistent,
+                    layout,
+                    window,
+                    container,
+                    ksm);
         }
     }
 }

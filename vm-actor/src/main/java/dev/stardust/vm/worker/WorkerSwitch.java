@@ -58,20 +58,18 @@ public final class WorkerSwitch implements AutoCloseable {
                 both(spec.devices().nics(), next.devices().nics()),
                 next.devices().folders(),
                 spec.devices().others());
-        CreateMachine all = new CreateMachine(
-                spec.vm(),
-                spec.epoch(),
-                spec.memoryMib(),
-                spec.cpus(),
-                null,
-                null,
-                spec.serialLog(),
-                both(spec.disks(), next.disks()),
-                devices,
-                spec.qemu(),
-                "",
-                spec.persistent(),
-                spec.layout());
+        CreateMachine all = CreateMachine.builder()
+                .vm(spec.vm())
+                .epoch(spec.epoch())
+                .memoryMib(spec.memoryMib())
+                .cpus(spec.cpus())
+                .serialLog(spec.serialLog())
+                .disks(both(spec.disks(), next.disks()))
+                .devices(devices)
+                .qemu(spec.qemu())
+                .persistent(spec.persistent())
+                .layout(spec.layout())
+                .build();
         run(() -> {
             target = workers.spawn(
                     new WorkerUse(all, spec.hypervisor().has(Capability.CHILD_PROCESS), false, permit != null, true));

@@ -56,7 +56,8 @@ class RestartReasonsTest {
 
     @Test
     void explicitLimitsReplaceTheDefaults() {
-        ResolvedSpec limited = LiveVm.shaped(WANTED, new Shape(1, 8192, 1, List.of(), List.of(), List.of()));
+        ResolvedSpec limited = LiveVm.shaped(
+                WANTED, Shape.builder().maxCpus(1).maxMemoryMib(8192).build());
         assertEquals(Set.of("cpus"), fields(limited, limited.sized(2, 8192)));
         assertEquals(Set.of("maxCpus", "maxMemory"), fields(WANTED, limited));
     }

@@ -136,8 +136,9 @@ class BootVerifierTest {
     }
 
     private static ResolvedSpec spec(ImageLinux linux, boolean secureBoot) {
-        Extras extras =
-                new Extras(Map.of(), List.of(), List.of(), new PersistentMemory(8, 8, 0, false, 1, secureBoot, null));
+        Extras extras = Extras.builder()
+                .persistentMemory(new PersistentMemory(8, 8, 0, false, 1, secureBoot, null))
+                .build();
         return new ResolvedSpec(
                 "cache",
                 128,

@@ -6,7 +6,6 @@ import dev.stardust.ops.launch.Installation;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.worker.CreateMachine;
-import dev.stardust.vm.worker.Devices;
 import dev.stardust.vm.worker.MachineInfo;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.WorkerSettings;
@@ -90,17 +89,14 @@ final class WorkerStarter implements Starter, AutoCloseable {
         Files.copy(guest.kernel(), kernel, StandardCopyOption.REPLACE_EXISTING);
         Path serial = folder.resolve("serial.log");
         External.run(TOOL_TIMEOUT_S, List.of("mkfifo", serial.toString()));
-        CreateMachine create = new CreateMachine(
-                name,
-                1,
-                Guest.MEMORY_MIB,
-                Cpus.ONE,
-                Boot.of(kernel.toString(), guest.args()),
-                null,
-                serial.toString(),
-                List.of(),
-                Devices.NONE,
-                "");
+        CreateMachine create = CreateMachine.builder()
+                .vm(name)
+                .epoch(1)
+                .memoryMib(Guest.MEMORY_MIB)
+                .cpus(Cpus.ONE)
+                .boot(Boot.of(kernel.toString(), guest.args()))
+                .serialLog(serial.toString())
+                .build();
         // A FIFO opened for reading and writing neither blocks until a writer appears nor sees EOF when the writer
         // closes.
         try (RandomAccessFile fifo = new RandomAccessFile(serial.toFile(), "rw")) {

@@ -20,7 +20,6 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.DiskLimit;
-import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -111,22 +110,15 @@ final class AgentCase implements LinuxCase {
     private static String words() {
         ImageLinux linux = new ImageLinux(null, null, null, "/dev/vda", "ext4", "agent", null);
         return LinuxWords.of(
-                new ResolvedSpec(
-                        "nova",
-                        LinuxGuest.MEMORY_MIB,
-                        Cpus.ONE,
-                        Boot.of(null, WORDS_OF_LAB),
-                        List.of(new ResolvedSpec.Disk("", false, DiskLimit.NONE)),
-                        List.of(),
-                        Extras.NONE,
-                        null,
-                        null,
-                        null,
-                        false,
-                        null,
-                        Hypervisor.KVM,
-                        linux,
-                        null),
+                ResolvedSpec.builder()
+                        .name("nova")
+                        .memoryMib(LinuxGuest.MEMORY_MIB)
+                        .cpus(Cpus.ONE)
+                        .boot(Boot.of(null, WORDS_OF_LAB))
+                        .disks(List.of(new ResolvedSpec.Disk("", false, DiskLimit.NONE)))
+                        .hypervisor(Hypervisor.KVM)
+                        .linux(linux)
+                        .build(),
                 null);
     }
 
