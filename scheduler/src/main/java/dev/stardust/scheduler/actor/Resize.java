@@ -13,6 +13,7 @@ import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.scheduler.placement.Placer;
 import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MountableVolumes;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Quota;
 import dev.stardust.vm.catalog.ResizeEntry;
@@ -84,8 +85,8 @@ public record Resize(byte[] packedVms, int timeoutS, ActorRef<Scheduler.Decided>
             then.add(Kind.VOLUMES.put(
                     mount.name(),
                     volume == null
-                            ? ContainerRules.newVolume(host, wanted.spec(), mount.now(null))
-                            : ContainerRules.usedBy(wanted.spec(), mount, volume)));
+                            ? MountableVolumes.newVolume(host, wanted.spec(), mount.now(null))
+                            : MountableVolumes.usedBy(wanted.spec(), mount, volume)));
         }
         return new WishPlan(
                 Set.of(vm), List.of(), new Change<>(when, then, null), (catalog, hosts, progress) -> new ResizeExecutor(

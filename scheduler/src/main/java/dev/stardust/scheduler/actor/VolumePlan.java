@@ -2,7 +2,7 @@ package dev.stardust.scheduler.actor;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.catalog.ContainerRules;
+import dev.stardust.vm.catalog.MountableVolumes;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
@@ -137,10 +137,10 @@ final class VolumePlan {
         for (int i = 0; i < vms.size(); i++) {
             for (VolumeMount volume : vms.get(i).spec().extras().volumes()) {
                 ResolvedSpec user = vms.get(i).spec();
-                VolumeEntry made = ContainerRules.newVolume(hostOf.apply(i), user, volume);
+                VolumeEntry made = MountableVolumes.newVolume(hostOf.apply(i), user, volume);
                 used.putIfAbsent(
                         volume.name(), there.getOrDefault(volume.name(), made).sized(volume.sizeMib()));
-                used.compute(volume.name(), (name, entry) -> ContainerRules.usedBy(user, volume, entry));
+                used.compute(volume.name(), (name, entry) -> MountableVolumes.usedBy(user, volume, entry));
             }
         }
         return used;

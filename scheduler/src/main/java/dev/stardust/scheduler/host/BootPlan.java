@@ -4,8 +4,8 @@ import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MountableVolumes;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SpecChange;
@@ -74,7 +74,7 @@ final class BootPlan {
                 && (!resets || SpecChange.isMade(vm.spec(), entry.spec()))
                 && next.spec().extras().volumes().stream().allMatch(mount -> picture.find(Kind.VOLUMES, mount.name())
                         .filter(volume -> volume.host().equals(host))
-                        .filter(volume -> volume.equals(ContainerRules.usedBy(next.spec(), mount, volume)))
+                        .filter(volume -> volume.equals(MountableVolumes.usedBy(next.spec(), mount, volume)))
                         .isPresent());
         return safe ? Optional.of(resets ? next : next.confirmed()) : Optional.empty();
     }

@@ -185,7 +185,9 @@ public record PackedVm(
                 // VMs.
                 .strict(vm.strict() || vm.extras().vsock() || !disksAlone)
                 .hypervisor(
-                        disksAlone && !vm.hypervisor().has(Capability.HOST_KERNEL) ? Hypervisor.AUTO : vm.hypervisor())
+                        disksAlone && vm.hypervisor().has(Capability.PORTABLE_DISKS)
+                                ? Hypervisor.AUTO
+                                : vm.hypervisor())
                 .linux(
                         vm.linux() == null || vm.hasSecureBoot()
                                 ? vm.linux()
@@ -348,9 +350,7 @@ public record PackedVm(
         require(vm.memoryMib() >= LEAST_MIB && vm.memoryMib() <= MemoryLayout.MOST_MIB);
         require(vm.cpus().count() > 0 && vm.cpus().count() <= MOST_CPUS);
         require(vm.linux() == null || !vm.disks().isEmpty());
-        require(vm.linux() == null
-                || vm.linux().kernel() != null
-                || vm.hypervisor().has(Capability.HOST_KERNEL));
+        require(vm.linux() == null || vm.linux().kernel() != null || vm.hypervisor() == Hypervisor.CONTAINER);
         require(vm.id() == null || vm.id().matches("[0-9a-f]{32}"));
         require(HOST_NAME.matcher(vm.hostName()).matches());
         require(vm.patienceS() >= 0 && vm.patienceS() <= MOST_WAIT_S);

@@ -2,18 +2,18 @@ package dev.stardust.vm.catalog;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Shape;
+import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
  * What the cluster accepts as a container. The host's kernel parses a container's file systems, so none may come from
  * a stranger or from a VM, which can write any block of its disks. A root disk therefore never changes its runtime, and
- * {@link VolumeEntry#mountable} tracks each volume.
+ * {@link MountableVolumes} tracks each volume.
  *
  * <p>Internal: not part of the supported API.
  */
@@ -21,11 +21,17 @@ public final class ContainerRules {
     private ContainerRules() {}
 
     private static boolean isContainer(ResolvedSpec spec) {
-        return spec.hypervisor().has(Capability.HOST_KERNEL);
+        return spec.hypervisor() == Hypervisor.CONTAINER;
     }
 
-    /** Returns the root settings of a new container, if a host may mount its image. */
-    static ImageLinux root(String container, String name, ImageEntry image) {
+    /** Refuses a new container whose image a host must not mount. Accepts any VM. */
+    static void requireMountableImage(VmSpec spec, Map<String, ImageEntry> images) {
+        if (spec.hypervisor() != Hypervisor.CONTAINER) {
+            return;
+        }
+        String container = spec.name();
+        String name = spec.disks().get(0).image();
+        ImageEntry image = images.get(name);
         ImageBoot boot = image.boot();
         if (boot == null || !boot.layered()) {
             throw refused(
@@ -44,7 +50,6 @@ public final class ContainerRules {
                     container,
                     "the image " + name + " has its own init. Import it without --init, or run a VM instead");
         }
-        return new ImageLinux(null, null, null, boot.root(), boot.rootType(), boot.init(), "");
     }
 
     /** Refuses a container with the disk or the devices of a VM. Accepts any VM. */
@@ -85,8 +90,7 @@ public final class ContainerRules {
 
     /** Checks specs that are about to be stored together, against each other and the cluster state. */
     public static void requireAdmissible(Picture picture, List<ResolvedSpec> wanted) {
-        Set<String> rawWritten =
-                wanted.stream().flatMap(ContainerRules::rawWritten).collect(Collectors.toSet());
+        Set<String> rawWritten = MountableVolumes.rawWritten(wanted);
         rawWritten.forEach(volume -> requireNoContainer(picture, volume, "a VM cannot write to"));
         for (ResolvedSpec spec : wanted) {
             if (isContainer(spec)) {
@@ -128,34 +132,9 @@ public final class ContainerRules {
         }
     }
 
-    /** Returns the entry of a volume that is created for this mount. */
-    public static VolumeEntry newVolume(String host, ResolvedSpec spec, VolumeMount mount) {
-        return new VolumeEntry(host, mount.sizeMib(), mount.content())
-                .withMountable(isContainer(spec))
-                .withNewId();
-    }
-
-    /** Returns the entry that a volume must have before that VM or container may use it. */
-    public static VolumeEntry usedBy(ResolvedSpec spec, VolumeMount mount, VolumeEntry volume) {
-        return isContainer(spec) || mount.readOnly() ? volume : volume.withMountable(false);
-    }
-
-    /** Returns the volumes that one of these containers uses and none of these VMs can write to. */
+    /** See {@link MountableVolumes#heldVolumes}. */
     public static Set<String> heldVolumes(List<ResolvedSpec> specs) {
-        Set<String> rawWritten =
-                specs.stream().flatMap(ContainerRules::rawWritten).collect(Collectors.toSet());
-        return specs.stream()
-                .filter(ContainerRules::isContainer)
-                .flatMap(spec -> spec.extras().volumes().stream())
-                .map(VolumeMount::name)
-                .filter(name -> !rawWritten.contains(name))
-                .collect(Collectors.toSet());
-    }
-
-    private static Stream<String> rawWritten(ResolvedSpec spec) {
-        return spec.extras().volumes().stream()
-                .filter(mount -> !isContainer(spec) && !mount.readOnly())
-                .map(VolumeMount::name);
+        return MountableVolumes.heldVolumes(specs);
     }
 
     private static ClusterException refused(String container, String why) {

@@ -3,7 +3,6 @@ package dev.stardust.vm.catalog;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.cluster.security.TlsStage;
-import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Shape;
@@ -210,7 +209,7 @@ public record HostEntry(
 
     /** Returns what the user should know about running that VM here. Internal: not part of the supported API. */
     public Optional<String> warningFor(ResolvedSpec spec) {
-        return Optional.ofNullable(spec.hypervisor().has(Capability.HOST_KERNEL) ? containerWarning : null);
+        return Optional.ofNullable(spec.hypervisor() == Hypervisor.CONTAINER ? containerWarning : null);
     }
 
     private static Stream<Feature> featuresOf(ResolvedSpec spec) {
@@ -231,7 +230,7 @@ public record HostEntry(
      * unknown.
      */
     public Optional<String> unfitFor(ResolvedSpec spec) {
-        if (spec.hypervisor().has(Capability.HOST_KERNEL)) {
+        if (spec.hypervisor() == Hypervisor.CONTAINER) {
             return level < DENSITY_LEVEL
                     ? Optional.of("runs an older Stardust without containers")
                     : Optional.ofNullable(containerProblem).map("cannot run containers: "::concat);

@@ -47,6 +47,11 @@ public record ImageLinux(
                 kernel.image(), null, kernel.modules(), boot.root(), boot.rootType(), boot.init(), boot.args());
     }
 
+    /** Returns the settings of a root that is entered without a boot. */
+    static ImageLinux withoutKernel(ImageBoot boot) {
+        return new ImageLinux(null, null, null, boot.root(), boot.rootType(), boot.init(), "");
+    }
+
     /** Whether the root is an overlay of layers. Internal: not part of the supported API. */
     public boolean layered() {
         return ImageBoot.LAYERS.equals(rootType);

@@ -12,7 +12,7 @@ final class MemoryCost {
     static int mib(ResolvedSpec vm, Hypervisor on) {
         // NAT by passt needs a dedicated worker. Whether the host uses passt is unknown here, so assume that it does.
         boolean passt = !on.driver().has(Capability.USER_NETWORK)
-                && !on.has(Capability.HOST_KERNEL)
+                && on.driver().has(Capability.WORKER_CONNECTS)
                 && vm.linux() != null
                 && vm.networks().stream().anyMatch(nic -> nic.bridge() == null);
         PersistentMemory persistent = vm.extras().persistentMemory();

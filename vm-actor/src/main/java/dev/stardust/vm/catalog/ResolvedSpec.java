@@ -434,7 +434,7 @@ public record ResolvedSpec(
 
     /** Returns the label of the hypervisor that the host must have, or an empty string if any will do. */
     public String needs() {
-        return hypervisor == Hypervisor.AUTO || hypervisor.has(Capability.HOST_KERNEL) ? "" : hypervisor.label();
+        return hypervisor.has(Capability.LISTED_BY_HOSTS) ? hypervisor.label() : "";
     }
 
     /** Returns whether the guest is known to be the built-in test guest, which has no guest agent. */

@@ -47,7 +47,7 @@ final class SpecResolver {
         for (VmSpec.Disk disk : spec.disks()) {
             boolean root = disks.isEmpty() && start != null;
             ImageEntry image = images.get(disk.image());
-            if (image.layered() && !spec.hypervisor().has(Capability.HOST_KERNEL)) {
+            if (image.layered() && spec.hypervisor().driver().has(Capability.RAW_DISKS)) {
                 image = sizes.mountable(image, root ? kernels.find(start.kernel(), spec.name()) : null);
                 start = root ? image.boot() : start;
             }
@@ -73,9 +73,10 @@ final class SpecResolver {
     }
 
     private static ImageLinux linux(VmSpec spec, ImageBoot start, Map<String, ImageEntry> images, Kernels kernels) {
-        if (spec.hypervisor().has(Capability.HOST_KERNEL)) {
-            String image = spec.disks().get(0).image();
-            return ContainerRules.root(spec.name(), image, images.get(image));
+        ContainerRules.requireMountableImage(spec, images);
+        if (!spec.hypervisor().driver().has(Capability.BOOTS_KERNEL)) {
+            return ImageLinux.withoutKernel(
+                    images.get(spec.disks().get(0).image()).boot());
         }
         return start == null ? null : ImageLinux.of(start, kernels, spec.name());
     }

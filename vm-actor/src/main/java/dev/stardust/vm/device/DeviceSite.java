@@ -1,8 +1,8 @@
 package dev.stardust.vm.device;
 
 import dev.stardust.vm.driver.Capability;
-import dev.stardust.vm.kvm.KvmDriver;
-import dev.stardust.vm.qemu.QemuDriver;
+import dev.stardust.vm.kvm.KvmProfile;
+import dev.stardust.vm.qemu.QemuProfile;
 import java.io.IOException;
 import java.nio.file.Path;
 
@@ -16,7 +16,7 @@ public interface DeviceSite {
 
     /** Returns whether the VM's hypervisor has the capability. */
     default boolean has(Capability capability) {
-        return (ofQemu() ? QemuDriver.INSTANCE : KvmDriver.INSTANCE).has(capability);
+        return (ofQemu() ? QemuProfile.INSTANCE : KvmProfile.INSTANCE).has(capability);
     }
 
     /** Whether the guest has an agent. */

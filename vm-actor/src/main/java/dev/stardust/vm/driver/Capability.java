@@ -1,11 +1,29 @@
 package dev.stardust.vm.driver;
 
-/** A property that only some {@link Driver}s have. */
+/** A property that only some drivers declare in their {@link DriverProfile}. */
 public enum Capability {
     /** A machine's memory can be saved, which memory snapshots and live migration need. */
     SAVE_MEMORY,
     /** The workload runs on the host's kernel, which mounts its disks. It has no virtual hardware. */
     HOST_KERNEL,
+
+    /** A machine boots a kernel, which its image or the cluster must supply. */
+    BOOTS_KERNEL,
+
+    /** The guest gets its disks as block devices: it must be able to mount them, and it can write any block. */
+    RAW_DISKS,
+
+    /** A guest's disks boot unchanged under every other driver with this capability. */
+    PORTABLE_DISKS,
+
+    /** A running machine can gain and lose vCPUs, memory and devices. */
+    HOTPLUG,
+
+    /** The worker itself connects to the sockets of passt and virtiofsd, which only a dedicated worker may do. */
+    WORKER_CONNECTS,
+
+    /** A host that can use the driver lists it under {@code hypervisors} in its entry. */
+    LISTED_BY_HOSTS,
     /** The driver provides NAT and published ports itself, so the host creates no interface for them. */
     USER_NETWORK,
     /** Network interfaces can have a bandwidth limit. */

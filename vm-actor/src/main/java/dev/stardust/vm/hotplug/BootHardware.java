@@ -56,7 +56,9 @@ public final class BootHardware {
     }
 
     static boolean isPossible(ResolvedSpec spec) {
-        return spec.linux() != null && HostSystem.IS_LINUX && !spec.hypervisor().has(Capability.HOST_KERNEL);
+        return spec.linux() != null
+                && HostSystem.IS_LINUX
+                && spec.hypervisor().driver().has(Capability.HOTPLUG);
     }
 
     private static Hardware of(ResolvedSpec spec) {

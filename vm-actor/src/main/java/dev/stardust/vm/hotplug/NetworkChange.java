@@ -6,7 +6,7 @@ import dev.stardust.vm.agent.GuestHotplug;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.device.Nic;
 import dev.stardust.vm.driver.Capability;
-import dev.stardust.vm.driver.Driver;
+import dev.stardust.vm.driver.DriverProfile;
 import dev.stardust.vm.guest.GuestAddresses;
 import dev.stardust.vm.network.BusyPorts;
 import dev.stardust.vm.spec.Shape;
@@ -95,7 +95,7 @@ record NetworkChange(LiveVm vm) {
         return vm.host.networks().address(vm.spec(), index, driver());
     }
 
-    private Driver driver() {
+    private DriverProfile driver() {
         return vm.host.hypervisors().choose(vm.spec()).driver();
     }
 }

@@ -52,7 +52,7 @@ public final class RestartReasons {
         if (hardware == null) {
             String why = BootHardware.isPossible(has)
                     ? "the VM booted while a host ran an older version of Stardust, and needs one restart to support hotplug"
-                    : has.hypervisor().has(Capability.HOST_KERNEL)
+                    : has.hypervisor() == Hypervisor.CONTAINER
                             ? "the limits and mounts of a container are fixed while it runs"
                             : "hotplug needs a Linux host, and a guest that boots from a Linux image";
             SpecChange.differences(current, wanted).forEach(field -> reasons.putIfAbsent(field, why));

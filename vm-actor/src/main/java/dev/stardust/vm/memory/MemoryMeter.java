@@ -56,7 +56,8 @@ public final class MemoryMeter {
 
     /** A worker and all its machines, or a child process and its machine. */
     private record Target(long pid, long worker, Map<String, MemoryLocation> machines) {
-        boolean isContainer() {
+        /** A machine without guest RAM uses the memory of its child process and of that process's descendants. */
+        boolean isProcessTree() {
             return pid != worker && machines.values().iterator().next().ranges().isEmpty();
         }
     }
@@ -181,8 +182,8 @@ public final class MemoryMeter {
                 return ProcessScan.ofWorker(target.pid(), target.machines());
             }
             String vm = target.machines().keySet().iterator().next();
-            return target.isContainer()
-                    ? ProcessScan.ofContainer(vm, processes(target))
+            return target.isProcessTree()
+                    ? ProcessScan.ofProcessTree(vm, processes(target))
                     : ProcessScan.ofQemu(vm, target.worker(), target.machines().get(vm));
         } catch (IOException exited) {
             return ProcessScan.NONE;
@@ -202,11 +203,11 @@ public final class MemoryMeter {
     }
 
     private List<Long> processes(Target target) {
-        if (!target.isContainer()) {
+        if (!target.isProcessTree()) {
             return List.of(target.pid());
         }
         if (System.nanoTime() - childrenAtNs >= FRESH_NS) {
-            // Listing the descendants of a process reads all of /proc, so all containers share one list.
+            // Listing the descendants of a process reads all of /proc, so all process trees share one list.
             children = ProcessHandle.allProcesses()
                     .collect(Collectors.groupingBy(
                             process -> process.parent().map(ProcessHandle::pid).orElse(0L),

@@ -55,7 +55,7 @@ record ProcessScan(long usedBytes, Map<String, VmMemory> vms) {
     }
 
     /** Counts a page that several of the processes share only once. */
-    static ProcessScan ofContainer(String vm, List<Long> pids) {
+    static ProcessScan ofProcessTree(String vm, List<Long> pids) {
         long own = 0;
         Map<String, Long> files = new HashMap<>();
         for (long pid : pids) {

@@ -1,10 +1,10 @@
 package dev.stardust.vm.spec;
 
-import dev.stardust.vm.container.ContainerDriver;
+import dev.stardust.vm.container.ContainerProfile;
 import dev.stardust.vm.driver.Capability;
-import dev.stardust.vm.driver.Driver;
-import dev.stardust.vm.kvm.KvmDriver;
-import dev.stardust.vm.qemu.QemuDriver;
+import dev.stardust.vm.driver.DriverProfile;
+import dev.stardust.vm.kvm.KvmProfile;
+import dev.stardust.vm.qemu.QemuProfile;
 import java.util.Locale;
 
 /** The hypervisor that runs a VM. */
@@ -24,14 +24,14 @@ public enum Hypervisor {
     }
 
     /**
-     * Returns the driver. {@link #AUTO} counts as QEMU, which runs on every host. Internal: not part of the supported
+     * Returns the driver's profile. {@link #AUTO} counts as QEMU, which runs on every host. Internal: not part of the supported
      * API.
      */
-    public Driver driver() {
+    public DriverProfile driver() {
         return switch (this) {
-            case KVM -> KvmDriver.INSTANCE;
-            case AUTO, QEMU -> QemuDriver.INSTANCE;
-            case CONTAINER -> ContainerDriver.INSTANCE;
+            case KVM -> KvmProfile.INSTANCE;
+            case AUTO, QEMU -> QemuProfile.INSTANCE;
+            case CONTAINER -> ContainerProfile.INSTANCE;
         };
     }
 

@@ -45,12 +45,21 @@ public record HypervisorChoice(KvmSupport kvm, QemuSupport qemu, Map<String, Hyp
         return of(spec).chooseAvailable(spec);
     }
 
-    private Hypervisor chooseAvailable(ResolvedSpec spec) {
-        Hypervisor chosen = spec.hypervisor();
-        if (chosen == Hypervisor.AUTO) {
-            boolean best = isLinux(spec) ? kvm.linux() : kvm.usable();
-            chosen = best || !qemu.usable() ? Hypervisor.KVM : Hypervisor.QEMU;
+    /** Like {@link #choose}, but returns the hypervisor even if this host cannot use it. */
+    public Hypervisor preferred(ResolvedSpec spec) {
+        return of(spec).resolveAuto(spec);
+    }
+
+    private Hypervisor resolveAuto(ResolvedSpec spec) {
+        if (spec.hypervisor() != Hypervisor.AUTO) {
+            return spec.hypervisor();
         }
+        boolean best = isLinux(spec) ? kvm.linux() : kvm.usable();
+        return best || !qemu.usable() ? Hypervisor.KVM : Hypervisor.QEMU;
+    }
+
+    private Hypervisor chooseAvailable(ResolvedSpec spec) {
+        Hypervisor chosen = resolveAuto(spec);
         if (chosen == Hypervisor.KVM && !kvm.usable()) {
             throw new IllegalStateException("cannot run VM " + spec.name() + ": KVM is not usable on this host: "
                     + kvm.why() + (qemu.usable() ? "" : "; QEMU is not usable either: " + qemu.why()));

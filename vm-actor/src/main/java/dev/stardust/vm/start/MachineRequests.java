@@ -1,20 +1,17 @@
 package dev.stardust.vm.start;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.hypervisor.libc.HostSystem;
-import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.container.host.ContainerLauncher;
-import dev.stardust.vm.container.host.ContainerPlan;
 import dev.stardust.vm.device.DeviceKind;
 import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.device.DeviceSite;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.driver.DaxWindow;
-import dev.stardust.vm.driver.Driver;
+import dev.stardust.vm.driver.DriverProfile;
 import dev.stardust.vm.folder.HostFolders;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.memory.Ksm;
@@ -22,7 +19,6 @@ import dev.stardust.vm.network.BusyPorts;
 import dev.stardust.vm.persistence.PersistentDevice;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Hardware;
-import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.worker.CreateMachine;
 import dev.stardust.vm.worker.Devices;
 import dev.stardust.vm.worker.DiskFiles;
@@ -65,7 +61,7 @@ public final class MachineRequests {
     private volatile BooleanSupplier mergesPages = () -> false;
 
     /** How saved memory that is not on this host yet is fetched. */
-    enum Loading {
+    public enum Loading {
         /** While the VM runs, if that is possible and worthwhile. */
         LAZY,
         /** Completely, before the machine is created. */
@@ -98,12 +94,18 @@ public final class MachineRequests {
         mergesPages = setting;
     }
 
-    CreateMachine prepare(PlacedVm vm, StartSource source, Loading loading) throws IOException {
+    /** Prepares a machine that has only disks and networks: no guest RAM, boot files or directory servers. */
+    public CreateMachine prepareWithoutGuest(PlacedVm vm, StartSource source) throws IOException {
+        Path folder = prepareDirectoryAndNetworks(vm, source);
+        return request(vm, null, null, disks.prepare(vm.spec(), folder), null, devices(vm.spec()), "", false);
+    }
+
+    private Path prepareDirectoryAndNetworks(PlacedVm vm, StartSource source) throws IOException {
         ResolvedSpec spec = vm.spec();
         requireSupported(spec, source);
         Path folder = directories.of(vm.name());
         Path log = directories.serialLog(vm.name());
-        Driver driver = hypervisors.choose(spec).driver();
+        DriverProfile driver = hypervisors.choose(spec).driver();
         logBegins.put(vm.name(), Files.exists(log) ? Files.size(log) : 0L);
         if (workers.machine(vm.name()).isEmpty()) {
             memories.release(folder);
@@ -114,9 +116,13 @@ public final class MachineRequests {
         for (int index : spec.attachedNetworks()) {
             networks.attach(spec, index, driver, busyPorts(source));
         }
-        if (driver.has(Capability.HOST_KERNEL)) {
-            return request(vm, null, null, disks.prepare(spec, folder), null, devices(spec), "", false);
-        }
+        return folder;
+    }
+
+    /** Prepares a virtual machine. */
+    public CreateMachine prepare(PlacedVm vm, StartSource source, Loading loading) throws IOException {
+        ResolvedSpec spec = vm.spec();
+        Path folder = prepareDirectoryAndNetworks(vm, source);
         folders.serve(folder, spec.extras().folders());
         try {
             Devices devices = devices(spec);
@@ -143,7 +149,8 @@ public final class MachineRequests {
                 : source.continuesGuest() ? BusyPorts.SKIP : BusyPorts.FAIL;
     }
 
-    private String firstAddress(ResolvedSpec spec) {
+    /** Returns the IP configuration of a prepared VM's first interface, or null if it has none. */
+    public String firstAddress(ResolvedSpec spec) {
         return spec.attachedNetworks().stream()
                 .findFirst()
                 .map(index ->
@@ -151,18 +158,8 @@ public final class MachineRequests {
                 .orElse(null);
     }
 
-    /** Like {@link #prepare}, and also writes the files of the container's layers. */
-    ContainerPlan prepareContainer(PlacedVm vm, StartSource source, boolean autoRemoved) throws IOException {
-        ContainerRules.requireValid(vm.spec());
-        CreateMachine machine = prepare(vm, source, Loading.COMPLETE);
-        ChunkId root = ChunkId.ofHex(vm.spec().disks().get(0).manifest());
-        return new ContainerPlan(
-                vm.spec(),
-                machine,
-                disks.layerFiles().prepare(root, machine.folder()),
-                disks.layerFiles().parts(root).sizeBytes(),
-                firstAddress(vm.spec()),
-                autoRemoved);
+    public VmNetworks networks() {
+        return networks;
     }
 
     public ContainerLauncher containers() {
@@ -202,7 +199,6 @@ public final class MachineRequests {
                 .persistent(persistentBlock(spec))
                 .layout(hardware == null ? null : hardware.layout())
                 .window(window)
-                .container(spec.hypervisor() == Hypervisor.CONTAINER)
                 .ksm(ksm ? true : null)
                 .build();
     }
@@ -289,8 +285,8 @@ public final class MachineRequests {
 
     private static boolean isAlone(Devices devices, ResolvedSpec spec) {
         boolean ownFiles = !spec.extras().volumes().isEmpty() || spec.extras().persistentMemory() != null;
-        // The shim of a container makes the connections, not its worker.
-        return spec.strict() || (devices.connects() && !spec.hypervisor().has(Capability.HOST_KERNEL)) || ownFiles;
+        boolean connects = devices.connects() && spec.hypervisor().driver().has(Capability.WORKER_CONNECTS);
+        return spec.strict() || connects || ownFiles;
     }
 
     /** Returns whether the machine must not share its worker process with other VMs. */

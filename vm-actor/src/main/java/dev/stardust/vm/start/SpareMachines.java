@@ -16,28 +16,21 @@ import java.util.concurrent.CompletionStage;
 /** Creates, hands over and destroys the machines of {@link SpareGuests} on this host. */
 final class SpareMachines implements SpareGuests.Machines<RemoteMachine> {
     private final MachineStarter.Host host;
-    private final MachineStarter starter;
+    private final QemuDriver driver;
     private final SavedMemories memories;
     private final Workers workers;
     private final HostDisks disks;
     private final SpareLinks links;
     private final BlockingTasks blocking;
 
-    SpareMachines(
-            MachineStarter.Host host,
-            MachineStarter starter,
-            SavedMemories memories,
-            Workers workers,
-            HostDisks disks,
-            SpareLinks links,
-            BlockingTasks blocking) {
+    SpareMachines(MachineStarter.Host host, QemuDriver driver, DriverContext node, SpareLinks links) {
         this.host = host;
-        this.starter = starter;
-        this.memories = memories;
-        this.workers = workers;
-        this.disks = disks;
+        this.driver = driver;
+        this.memories = node.memories();
+        this.workers = node.workers();
+        this.disks = node.disks();
         this.links = links;
-        this.blocking = blocking;
+        this.blocking = node.blocking();
     }
 
     @Override
@@ -45,7 +38,7 @@ final class SpareMachines implements SpareGuests.Machines<RemoteMachine> {
         Path folder = disks.directories().of(spec.name());
         return blocking.get(() -> Files.createDirectories(folder))
                 .thenCompose(made ->
-                        starter.resume(host.placeSpare(spec), cachedBoot(spec), MachineRequests.Loading.COMPLETE))
+                        driver.resume(host.placeSpare(spec), cachedBoot(spec), MachineRequests.Loading.COMPLETE))
                 .thenCompose(machine -> GuestWarmUp.run(folder, spec, blocking.executor())
                         // A guest that already has an identity runs different code, so warm up twice.
                         .thenCompose(once -> GuestWarmUp.run(folder, spec, blocking.executor()))
@@ -91,7 +84,7 @@ final class SpareMachines implements SpareGuests.Machines<RemoteMachine> {
 
     private CompletionStage<Void> destroyMachine(String name) {
         return workers.machine(name)
-                .map(machine -> machine.destroy().exceptionally(gone -> null))
+                .map(machine -> driver.stop(machine).exceptionally(gone -> null))
                 .orElseGet(() -> CompletableFuture.completedStage(null));
     }
 

@@ -4,7 +4,7 @@ import dev.stardust.hypervisor.memory.ProcessMemory;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.device.Nic;
 import dev.stardust.vm.driver.Capability;
-import dev.stardust.vm.driver.Driver;
+import dev.stardust.vm.driver.DriverProfile;
 import dev.stardust.vm.guest.GuestAddresses;
 import dev.stardust.vm.network.BusyPorts;
 import dev.stardust.vm.network.GuestNic;
@@ -30,7 +30,7 @@ public final class VmNetworks {
     }
 
     /** Creates the host's side of an interface, unless the driver provides it. */
-    public void attach(ResolvedSpec spec, int index, Driver driver, BusyPorts busy) throws IOException {
+    public void attach(ResolvedSpec spec, int index, DriverProfile driver, BusyPorts busy) throws IOException {
         ResolvedSpec.Nic nic = spec.networks().get(index);
         if (nic.limitMbits() != 0 && !driver.has(Capability.NETWORK_LIMITS)) {
             throw new IOException(
@@ -40,17 +40,19 @@ public final class VmNetworks {
         if (!isUserNetwork(nic, driver)) {
             network.attach(spec.name(), index, nic.wanted(), nic.address(), busy);
         }
-        if (driver.has(Capability.HOST_KERNEL)) {
-            network.linger();
-        }
     }
 
-    private static boolean isUserNetwork(ResolvedSpec.Nic nic, Driver driver) {
+    /** Keeps the NAT bridge and its taps for a while, so that the next short-lived machine can reuse them. */
+    public void linger() {
+        network.linger();
+    }
+
+    private static boolean isUserNetwork(ResolvedSpec.Nic nic, DriverProfile driver) {
         return nic.bridge() == null && driver.has(Capability.USER_NETWORK);
     }
 
     /** Returns the interfaces for a worker, after {@link #attach}. */
-    public List<Nic> describe(ResolvedSpec spec, Driver driver) {
+    public List<Nic> describe(ResolvedSpec spec, DriverProfile driver) {
         List<Nic> nics = new ArrayList<>(Collections.nCopies(spec.networks().size(), Nic.DETACHED));
         for (int i : spec.attachedNetworks()) {
             ResolvedSpec.Nic nic = spec.networks().get(i);
@@ -80,7 +82,7 @@ public final class VmNetworks {
     }
 
     /** Returns the IP configuration of an attached interface in the guest agent's format. */
-    public String address(ResolvedSpec spec, int index, Driver driver) {
+    public String address(ResolvedSpec spec, int index, DriverProfile driver) {
         return isUserNetwork(spec.networks().get(index), driver)
                 ? GuestAddresses.userAddress(spec, index)
                 : address(find(spec.name(), index));

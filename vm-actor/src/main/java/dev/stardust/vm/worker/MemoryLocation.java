@@ -18,7 +18,7 @@ import java.util.stream.Stream;
  *
  * <p>Internal: not part of the supported API.
  *
- * @param ranges the guest's memory in the worker's address space; empty for a container
+ * @param ranges the guest's memory in the worker's address space; empty if the machine has no guest RAM
  * @param child the pid of the process that runs the machine, or 0 if the worker does
  */
 public record MemoryLocation(List<Range> ranges, long child) {

@@ -3,7 +3,7 @@ package dev.stardust.vm.container.host;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.container.ContainerDriver;
+import dev.stardust.vm.container.ContainerProfile;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.initramfs.Initramfs;
 import dev.stardust.vm.layout.DataLayout;
@@ -107,7 +107,7 @@ public final class ContainerLauncher {
     private synchronized void install() throws IOException {
         if (!installed) {
             Files.createDirectories(programs, OwnerOnly.folder());
-            try (InputStream shim = ContainerDriver.class.getResourceAsStream(SHIM)) {
+            try (InputStream shim = ContainerProfile.class.getResourceAsStream(SHIM)) {
                 if (shim == null) {
                     throw new IOException(
                             "this build does not include the container shim: rebuild or reinstall Stardust");

@@ -1,12 +1,12 @@
 package dev.stardust.vm.container;
 
 import dev.stardust.vm.driver.Capability;
-import dev.stardust.vm.driver.Driver;
+import dev.stardust.vm.driver.DriverProfile;
 import java.util.EnumSet;
 import java.util.Set;
 
 /** Containers that systemd-nspawn runs on the host's kernel. Internal: not part of the supported API. */
-public enum ContainerDriver implements Driver {
+public enum ContainerProfile implements DriverProfile {
     INSTANCE;
 
     /** The shim and its helpers, and a share of the worker. systemd-nspawn counts towards the container's limit. */

@@ -1,12 +1,12 @@
 package dev.stardust.vm.qemu;
 
 import dev.stardust.vm.driver.Capability;
-import dev.stardust.vm.driver.Driver;
+import dev.stardust.vm.driver.DriverProfile;
 import java.util.EnumSet;
 import java.util.Set;
 
 /** QEMU, with any accelerator. Internal: not part of the supported API. */
-public enum QemuDriver implements Driver {
+public enum QemuProfile implements DriverProfile {
     INSTANCE;
 
     /** A VM's share of its worker, and a QEMU process without its translation cache. */
@@ -16,6 +16,12 @@ public enum QemuDriver implements Driver {
     public Set<Capability> capabilities() {
         return EnumSet.of(
                 Capability.SAVE_MEMORY,
+                Capability.BOOTS_KERNEL,
+                Capability.RAW_DISKS,
+                Capability.PORTABLE_DISKS,
+                Capability.HOTPLUG,
+                Capability.WORKER_CONNECTS,
+                Capability.LISTED_BY_HOSTS,
                 Capability.PAUSE,
                 Capability.SLEEP,
                 Capability.USER_NETWORK,

@@ -1,12 +1,12 @@
 package dev.stardust.vm.kvm;
 
 import dev.stardust.vm.driver.Capability;
-import dev.stardust.vm.driver.Driver;
+import dev.stardust.vm.driver.DriverProfile;
 import java.util.EnumSet;
 import java.util.Set;
 
 /** Stardust's own VMM, which runs inside the worker process. */
-public enum KvmDriver implements Driver {
+public enum KvmProfile implements DriverProfile {
     INSTANCE;
 
     /** A VM's share of a shared worker: threads, kernel tables and cached disk data. */
@@ -16,6 +16,12 @@ public enum KvmDriver implements Driver {
     public Set<Capability> capabilities() {
         return EnumSet.of(
                 Capability.SAVE_MEMORY,
+                Capability.BOOTS_KERNEL,
+                Capability.RAW_DISKS,
+                Capability.PORTABLE_DISKS,
+                Capability.HOTPLUG,
+                Capability.WORKER_CONNECTS,
+                Capability.LISTED_BY_HOSTS,
                 Capability.PAUSE,
                 Capability.SLEEP,
                 Capability.NETWORK_LIMITS,

@@ -1,0 +1,82 @@
+package dev.stardust.vm.start;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.vm.catalog.ContainerRules;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SaveRestrictions;
+import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.container.ContainerProfile;
+import dev.stardust.vm.container.host.ContainerLauncher;
+import dev.stardust.vm.container.host.ContainerPlan;
+import dev.stardust.vm.driver.DriverProfile;
+import dev.stardust.vm.image.LayerFiles;
+import dev.stardust.vm.worker.CreateMachine;
+import dev.stardust.vm.worker.RemoteMachine;
+import java.io.IOException;
+import java.util.concurrent.CompletionStage;
+
+/** Runs containers. A worker serves a container's disks, and a shim that the node launches runs its processes. */
+public final class ContainerDriver implements Driver {
+    private final DriverContext node;
+    private final ContainerLauncher launcher;
+
+    public ContainerDriver(DriverContext node) {
+        this.node = node;
+        this.launcher = node.requests().containers();
+    }
+
+    @Override
+    public DriverProfile profile() {
+        return ContainerProfile.INSTANCE;
+    }
+
+    @Override
+    public CompletionStage<RemoteMachine> start(PlacedVm vm, StartSource source) {
+        return node.admit(() -> node.blocking().get(() -> prepare(vm, source)).thenCompose(plan -> run(vm, plan)));
+    }
+
+    private ContainerPlan prepare(PlacedVm vm, StartSource source) throws IOException {
+        ResolvedSpec spec = vm.spec();
+        ContainerRules.requireValid(spec);
+        if (source.continuesGuest()) {
+            SaveRestrictions.requireSavableMemory(spec);
+        }
+        CreateMachine machine = node.requests().prepareWithoutGuest(vm, source).toBuilder()
+                .container(true)
+                .build();
+        if (!spec.attachedNetworks().isEmpty()) {
+            node.requests().networks().linger();
+        }
+        ChunkId root = ChunkId.ofHex(spec.disks().get(0).manifest());
+        LayerFiles layers = node.disks().layerFiles();
+        return new ContainerPlan(
+                spec,
+                machine,
+                layers.prepare(root, machine.folder()),
+                layers.parts(root).sizeBytes(),
+                node.requests().firstAddress(spec),
+                node.bootCache().isAutoRemoved(spec));
+    }
+
+    private CompletionStage<RemoteMachine> run(PlacedVm vm, ContainerPlan plan) {
+        return node.startInWorker(vm, plan.machine())
+                .thenCompose(machine ->
+                        DriverContext.destroyOnFailure(machine, node.blocking().run(() -> launcher.launch(plan))));
+    }
+
+    /** The worker has the shim kill the container, and waits until the host has unmounted its disks. */
+    @Override
+    public CompletionStage<Void> stop(RemoteMachine machine) {
+        return machine.destroy();
+    }
+
+    @Override
+    public void recover(ResolvedSpec vm) {
+        launcher.adopt(vm);
+    }
+
+    @Override
+    public String warning(String vm) {
+        return launcher.warning(vm);
+    }
+}

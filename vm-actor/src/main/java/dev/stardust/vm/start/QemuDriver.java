@@ -1,0 +1,54 @@
+package dev.stardust.vm.start;
+
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.StartSource.Restore;
+import dev.stardust.vm.driver.DriverProfile;
+import dev.stardust.vm.qemu.QemuProfile;
+import dev.stardust.vm.worker.RemoteMachine;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/** Runs VMs in QEMU processes. Emulated guests resume slowly, so the driver keeps spare guests ready for them. */
+public final class QemuDriver extends HypervisorDriver {
+    private final SpareGuests<RemoteMachine> spares;
+
+    public QemuDriver(DriverContext node, MachineStarter.Host host, SpareLinks links) {
+        super(node);
+        spares = new SpareGuests<>(new SpareMachines(host, this, node, links));
+    }
+
+    @Override
+    public DriverProfile profile() {
+        return QemuProfile.INSTANCE;
+    }
+
+    @Override
+    protected CompletionStage<Optional<RemoteMachine>> takeSpare(PlacedVm vm, Restore source) {
+        ResolvedSpec spec = vm.spec();
+        boolean eligible = source.isCachedBoot()
+                && node.hypervisors().emulates(spec)
+                && !spec.strict()
+                && !node.requests().mergesPages() // A spare may be mergeable although this VM must not be.
+                && spec.hostPorts().isEmpty()
+                && node.bootCache().isAutoRemoved(vm.spec())
+                && vm.permit().get() == null;
+        return eligible ? spares.take(vm) : CompletableFuture.completedStage(Optional.empty());
+    }
+
+    /** May prepare a spare guest for the next VM like this one. */
+    @Override
+    public void remove(String vm) {
+        spares.vmRemoved(vm);
+    }
+
+    @Override
+    public void dropSpares() {
+        spares.dropAll();
+    }
+
+    @Override
+    public void close() {
+        spares.close();
+    }
+}
