@@ -139,6 +139,7 @@ class ArchitectureTest {
                                     "dev.stardust.chunk.chunk..",
                                     "dev.stardust.vm.image..",
                                     "dev.stardust.cluster.protocol..",
+                                    "dev.stardust.cluster.retry..",
                                     // Parses bucket URLs.
                                     "dev.stardust.chunk.s3..",
                                     // The token and the lock in a node's data directory.

@@ -10,14 +10,14 @@ import dev.stardust.chunk.s3.Transfers;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -30,13 +30,12 @@ public final class Repository {
     private static final String RECENT_FORMAT = "stardust-recent-images";
     private static final int MAX_RECENT = 8;
     private static final int MAX_SMALL_FILE_BYTES = 4096;
-    private static final int ATTEMPTS = 6;
     private static final Pattern IMMUTABLE = Pattern.compile("blobs/[0-9a-f]{64}|manifests/[0-9a-f]{64}\\.json");
     private static final Pattern NAME_FILE =
             Pattern.compile("names/" + ImageAddress.NAME + "(\\.[0-9a-f]{64})?\\.json");
 
     private final Site site;
-    private final long firstPauseMs;
+    private final RetryPolicy transfers;
     private final AtomicLong receivedBytes = new AtomicLong();
     private final AtomicLong sentBytes = new AtomicLong();
 
@@ -46,7 +45,9 @@ public final class Repository {
 
     Repository(Site site, long firstPauseMs) {
         this.site = site;
-        this.firstPauseMs = firstPauseMs;
+        transfers = RetryPolicy.everyMs(firstPauseMs)
+                .doublingTo(Duration.ofMinutes(1))
+                .attempts(6);
     }
 
     /** Returns whether a file is named by its hash, so that it may be cached forever. */
@@ -106,7 +107,7 @@ public final class Repository {
     }
 
     /** Looks for an optional file. A public bucket that may not be listed responds to a missing file with 403. */
-    private static <T> T unlessForbidden(Attempt<T> lookup, T missing) throws IOException {
+    private static <T> T unlessForbidden(RetryPolicy.Work<T, IOException> lookup, T missing) throws IOException {
         try {
             return lookup.run();
         } catch (ForbiddenException e) {
@@ -235,22 +236,13 @@ public final class Repository {
         }));
     }
 
-    interface Attempt<T> {
-        T run() throws IOException;
-    }
-
-    <T> T retrying(String path, Attempt<T> attempt) throws IOException {
-        for (int failures = 0; ; failures++) {
-            try {
-                return attempt.run();
-            } catch (DistributionException e) {
-                throw e;
-            } catch (IOException e) {
-                if (failures + 1 == ATTEMPTS) {
-                    throw exhausted(path, e);
-                }
-                LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(firstPauseMs << failures));
-            }
+    <T> T retrying(String path, RetryPolicy.Work<T, IOException> attempt) throws IOException {
+        try {
+            return transfers.call(e -> e instanceof IOException && !(e instanceof DistributionException), attempt);
+        } catch (DistributionException e) {
+            throw e;
+        } catch (IOException e) {
+            throw exhausted(path, e);
         }
     }
 

@@ -4,9 +4,9 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 
 /**
@@ -15,7 +15,6 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
  * <p>Internal: not part of the supported API.
  */
 public final class MemoryTierReader implements AutoCloseable {
-    private static final long RETRY_NS = TimeUnit.SECONDS.toNanos(1);
 
     /** Guests must never see the bytes of a copy that raced with an eviction. */
     private static final ThreadLocal<NativeBuffer> STAGING =
@@ -52,7 +51,7 @@ public final class MemoryTierReader implements AutoCloseable {
     public void refresh() {
         mapping.writeLock().lock();
         try {
-            retryAtNs = System.nanoTime() + RETRY_NS;
+            retryAtNs = System.nanoTime() + RetryPolicy.STEADY.delay().toNanos();
             if (directory != null && (cache == null || cache.isAbandoned())) {
                 close();
                 try (NativeFile file = NativeFile.openRead(directory.resolve(CacheFile.NAME))) {

@@ -6,6 +6,7 @@ import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.Pace;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.ring.HashRing;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -19,9 +20,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 
 /**
@@ -30,8 +29,7 @@ import java.util.function.Consumer;
  * nothing is deleted.
  */
 public final class CopyPass {
-    private static final int TRIES = 3;
-    private static final long RETRY_NS = TimeUnit.SECONDS.toNanos(1);
+    private static final RetryPolicy OFFERS = RetryPolicy.STEADY.attempts(3);
 
     private final ChunkNode node;
     private final HashRing ring;
@@ -114,32 +112,25 @@ public final class CopyPass {
      */
     private long offer(String host, List<ChunkId> batch) throws IOException {
         AtomicLong sent = new AtomicLong();
-        for (int tried = 1; ; tried++) {
+        return OFFERS.call(CompletionException.class::isInstance, () -> {
             List<ChunkId> here = new ArrayList<>();
             for (ChunkId id : new LinkedHashSet<>(batch)) {
                 if (node.store().locate(id).isPresent()) {
                     here.add(id);
                 }
             }
-            try {
-                if (!here.isEmpty()) {
-                    node.client()
-                            .offer(
-                                    host,
-                                    ring.epoch(),
-                                    here,
-                                    true,
-                                    wanted -> CompletableFuture.supplyAsync(() -> read(wanted, sent), node.blocking()))
-                            .join();
-                }
-                return sent.get();
-            } catch (CompletionException e) {
-                if (tried == TRIES) {
-                    throw e;
-                }
-                LockSupport.parkNanos(RETRY_NS);
+            if (!here.isEmpty()) {
+                node.client()
+                        .offer(
+                                host,
+                                ring.epoch(),
+                                here,
+                                true,
+                                wanted -> CompletableFuture.supplyAsync(() -> read(wanted, sent), node.blocking()))
+                        .join();
             }
-        }
+            return sent.get();
+        });
     }
 
     private List<StoredChunk> read(Set<ChunkId> wanted, AtomicLong bytes) {

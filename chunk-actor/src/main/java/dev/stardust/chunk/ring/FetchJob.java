@@ -6,6 +6,7 @@ import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.store.ChunkLocation;
 import dev.stardust.chunk.store.TierLevel;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.ring.HashRing;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -33,7 +34,6 @@ import org.slf4j.LoggerFactory;
 final class FetchJob {
     private static final Logger LOG = LoggerFactory.getLogger(FetchJob.class);
     private static final int LANES = 2;
-    private static final long RETRY_MS = 100;
     private static final long SUPPLY_HEAD_START_MS = 200;
     private static final long DEADLINE_TIMEOUTS = 6;
 
@@ -129,7 +129,8 @@ final class FetchJob {
             ring = node.currentRing();
             plan = plan(ring);
             pace = retryLater
-                    ? CompletableFuture.delayedExecutor(RETRY_MS, TimeUnit.MILLISECONDS, node.blocking())
+                    ? CompletableFuture.delayedExecutor(
+                            RetryPolicy.POLL.delayMs(), TimeUnit.MILLISECONDS, node.blocking())
                     : node.blocking();
             retryLater = false;
         }

@@ -6,6 +6,7 @@ import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.ring.HashRing;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -32,9 +33,8 @@ import org.slf4j.LoggerFactory;
 final class RingSink implements ChunkSink {
     private static final Logger LOG = LoggerFactory.getLogger(RingSink.class);
     private static final long MAX_WAITING_BYTES = 16 << 20;
-    private static final int ATTEMPTS = 2;
-    private static final long RETRY_MS = 100;
-    private static final int MAX_RETRIES = 300;
+    private static final RetryPolicy ON_FAILURE = RetryPolicy.IMMEDIATE.attempts(2);
+    private static final RetryPolicy WHILE_BUSY = RetryPolicy.POLL.attempts(300);
     private static final long POLL_INTERVAL_MS = 50;
 
     private final ChunkNode node;
@@ -188,9 +188,9 @@ final class RingSink implements ChunkSink {
             return;
         }
         Throwable cause = Causes.of(problem);
-        if (cause instanceof RetryLaterException && batch.retries() < MAX_RETRIES) {
+        if (cause instanceof RetryLaterException && WHILE_BUSY.allows(batch.retries())) {
             Batch again = new Batch(batch.host(), batch.items(), batch.attempt(), batch.retries() + 1);
-            CompletableFuture.delayedExecutor(RETRY_MS, TimeUnit.MILLISECONDS, node.blocking())
+            CompletableFuture.delayedExecutor(WHILE_BUSY.delayMs(), TimeUnit.MILLISECONDS, node.blocking())
                     .execute(() -> dispatch(again));
             return;
         }
@@ -199,7 +199,7 @@ final class RingSink implements ChunkSink {
                 batch.host(),
                 batch.items().size(),
                 Causes.text(cause));
-        if (batch.attempt() < ATTEMPTS && !node.suspected(batch.host())) {
+        if (ON_FAILURE.allows(batch.attempt()) && !node.suspected(batch.host())) {
             node.suspect(batch.host());
             dispatch(new Batch(batch.host(), batch.items(), batch.attempt() + 1, batch.retries()));
             return;

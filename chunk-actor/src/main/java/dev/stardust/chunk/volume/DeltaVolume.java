@@ -9,13 +9,14 @@ import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.AtomicFile;
 import dev.stardust.chunk.store.DiskFullException;
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongConsumer;
 
 /**
@@ -34,8 +35,7 @@ public final class DeltaVolume implements Volume {
     /** The maximum size of a writable disk. */
     public static final long MAX_SIZE_BYTES = Manifest.MAX_SIZE_BYTES / 16;
 
-    private static final long LOCK_WAIT_NS = 2_000_000_000L;
-    private static final long LOCK_RETRY_NS = 5_000_000;
+    private static final RetryPolicy LOCK_WAIT = RetryPolicy.FAST.withinSeconds(2);
 
     private NativeFile file;
     private DeltaData data;
@@ -153,12 +153,11 @@ public final class DeltaVolume implements Volume {
 
     /** The node locks a file briefly at the start and the end of its encryption. */
     private static boolean lock(NativeFile file, boolean exclusive) throws IOException {
-        long endNs = System.nanoTime() + LOCK_WAIT_NS;
+        Retry retry = LOCK_WAIT.start();
         while (!(exclusive ? file.tryLock() : file.tryLockShared())) {
-            if (Keyring.of(file.path()).isEmpty() || System.nanoTime() - endNs > 0) {
+            if (Keyring.of(file.path()).isEmpty() || !retry.pause()) {
                 return false;
             }
-            LockSupport.parkNanos(LOCK_RETRY_NS);
         }
         return true;
     }

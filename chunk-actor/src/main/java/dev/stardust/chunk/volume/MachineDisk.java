@@ -6,6 +6,7 @@ import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.ChunkReader;
 import dev.stardust.chunk.store.ChunkSink;
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,7 +15,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongConsumer;
 
@@ -69,8 +69,7 @@ public final class MachineDisk implements Volume {
 
     private static final int THAWED_BLOCKS = 4096;
     private static final long THAW_REST_NS = 1_000_000;
-    private static final long FETCH_TIMEOUT_NS = TimeUnit.MINUTES.toNanos(1);
-    private static final long FETCH_RETRY_NS = TimeUnit.MILLISECONDS.toNanos(5);
+    private static final RetryPolicy FETCH_WAIT = RetryPolicy.FAST.withinSeconds(60);
 
     private final DiskLayers files;
     private final Ground grounds;
@@ -500,19 +499,11 @@ public final class MachineDisk implements Volume {
 
     /** Like {@link #readBlock}, but waits up to a minute for a chunk that the node has to fetch. */
     public void awaitBlock(long number, long address) throws IOException {
-        long endNs = System.nanoTime() + FETCH_TIMEOUT_NS;
-        while (true) {
+        FETCH_WAIT.call(ChunksAwaitedException.class::isInstance, () -> {
             requireOpen();
-            try {
-                readBlock(number, address);
-                return;
-            } catch (ChunksAwaitedException e) {
-                if (System.nanoTime() - endNs > 0) {
-                    throw e;
-                }
-                LockSupport.parkNanos(FETCH_RETRY_NS);
-            }
-        }
+            readBlock(number, address);
+            return null;
+        });
     }
 
     /** Writes a block of 4096 bytes; what lies beyond the disk's end is ignored. Zeros take no space. */

@@ -2,6 +2,7 @@ package dev.stardust.cluster.membership;
 
 import com.typesafe.config.Config;
 import dev.stardust.cluster.protocol.WireTypes;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.security.Credentials;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -32,7 +33,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class ClusterNode<T> implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterNode.class);
-    private static final long RETRY_MS = 1_000;
     private static final long STOP_S = 30;
 
     /** Artery waits a second for its last messages to arrive. */
@@ -150,18 +150,19 @@ public final class ClusterNode<T> implements AutoCloseable {
      * then be waiting for this one.
      */
     private void followSeeds(ActorSystem<T> joining, List<Address> asked) {
-        CompletableFuture.delayedExecutor(RETRY_MS, TimeUnit.MILLISECONDS).execute(() -> {
-            Cluster cluster = Cluster.get(Adapter.toClassic(joining));
-            if (cluster.isTerminated()
-                    || cluster.state().getMembers().iterator().hasNext()) {
-                return;
-            }
-            List<Address> now = seedNodes.get();
-            if (!now.stream().findFirst().equals(asked.stream().findFirst())) {
-                cluster.joinSeedNodes(now);
-            }
-            followSeeds(joining, now);
-        });
+        CompletableFuture.delayedExecutor(RetryPolicy.STEADY.delayMs(), TimeUnit.MILLISECONDS)
+                .execute(() -> {
+                    Cluster cluster = Cluster.get(Adapter.toClassic(joining));
+                    if (cluster.isTerminated()
+                            || cluster.state().getMembers().iterator().hasNext()) {
+                        return;
+                    }
+                    List<Address> now = seedNodes.get();
+                    if (!now.stream().findFirst().equals(asked.stream().findFirst())) {
+                        cluster.joinSeedNodes(now);
+                    }
+                    followSeeds(joining, now);
+                });
     }
 
     private void ended() {
@@ -176,14 +177,15 @@ public final class ClusterNode<T> implements AutoCloseable {
 
     /** Retries until the start succeeds, because the port may still be in use or the guardian may fail. */
     private void restart() {
-        CompletableFuture.delayedExecutor(RETRY_MS, TimeUnit.MILLISECONDS).execute(() -> {
-            try {
-                startSystem();
-            } catch (RuntimeException e) {
-                LOG.error("cannot start the actor system; retrying", e);
-                restart();
-            }
-        });
+        CompletableFuture.delayedExecutor(RetryPolicy.STEADY.delayMs(), TimeUnit.MILLISECONDS)
+                .execute(() -> {
+                    try {
+                        startSystem();
+                    } catch (RuntimeException e) {
+                        LOG.error("cannot start the actor system; retrying", e);
+                        restart();
+                    }
+                });
     }
 
     /** Leaves the cluster and stops. Blocks until the actor system has terminated, for at most 30 seconds. */

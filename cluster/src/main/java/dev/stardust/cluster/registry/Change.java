@@ -1,5 +1,7 @@
 package dev.stardust.cluster.registry;
 
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -16,7 +18,7 @@ import java.util.function.Function;
  */
 public record Change<T>(List<Compare> when, List<Op> then, T answer) {
     /** Each failed attempt means that another change applied. This many in a row indicate a bug. */
-    static final int ATTEMPTS = 100;
+    static final RetryPolicy ON_CONFLICT = RetryPolicy.IMMEDIATE.attempts(100);
 
     public Change {
         when = List.copyOf(when);
@@ -24,7 +26,7 @@ public record Change<T>(List<Compare> when, List<Op> then, T answer) {
     }
 
     static <T> CompletionStage<T> attempt(
-            Registry registry, String what, Function<RegistryState, Change<T>> decide, int left) {
+            Registry registry, String what, Function<RegistryState, Change<T>> decide, Retry retry) {
         return registry.current().thenCompose(state -> {
             Change<T> change = decide.apply(state);
             if (change.then.isEmpty()) {
@@ -35,11 +37,10 @@ public record Change<T>(List<Compare> when, List<Op> then, T answer) {
                         if (result.applied()) {
                             return CompletableFuture.completedFuture(change.answer);
                         }
-                        if (left <= 1) {
-                            throw new RegistryException(what + ": gave up after " + ATTEMPTS
+                        return retry.later(() -> attempt(registry, what, decide, retry), () -> {
+                            throw new RegistryException(what + ": gave up after " + retry.failures()
                                     + " conflicts with concurrent changes to the cluster state");
-                        }
-                        return attempt(registry, what, decide, left - 1);
+                        });
                     });
         });
     }

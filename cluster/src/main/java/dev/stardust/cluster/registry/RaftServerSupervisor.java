@@ -1,12 +1,12 @@
 package dev.stardust.cluster.registry;
 
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.security.Credentials;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.conf.RaftProperties;
@@ -29,11 +29,8 @@ import org.slf4j.LoggerFactory;
 /** Runs this node's Ratis Raft server. It monitors the server, and restarts it if it shuts itself down. */
 final class RaftServerSupervisor {
     private static final Logger LOG = LoggerFactory.getLogger(RaftServerSupervisor.class);
-    private static final long MAX_BACKOFF_NS = 60_000_000_000L;
     /** How long {@link #close} waits for the server to stop. */
     static final long LONGEST_CLOSE_MS = 10_000;
-
-    private static final long CLOSE_POLL_NS = 5_000_000L;
 
     /** The free disk space that a server needs to start: a log segment and a snapshot. */
     private static final long MIN_FREE_BYTES = 4 << 20;
@@ -57,7 +54,7 @@ final class RaftServerSupervisor {
     private final RaftMetaFiles metaFiles;
     private volatile RaftServer server;
     private volatile boolean closed;
-    private long backoffNs = 1_000_000_000L;
+    private long restarts;
     private long restartNotBefore = System.nanoTime();
     private boolean mute;
 
@@ -175,12 +172,12 @@ final class RaftServerSupervisor {
                 LOG.warn(
                         "the cluster state server of {} has stopped or cannot write its log; restarting it",
                         settings.peerId());
-                restartNotBefore = nowNs + backoffNs;
-                backoffNs = Math.min(2 * backoffNs, MAX_BACKOFF_NS);
+                restartNotBefore = nowNs + RetryPolicy.BACKOFF.delay(++restarts).toNanos();
                 restart();
             } else if (!closed && nowNs - restartNotBefore >= 0 && wasPromoted()) {
                 LOG.info("{} is now a voter", settings.peerId());
-                restartNotBefore = nowNs + backoffNs;
+                restartNotBefore =
+                        nowNs + RetryPolicy.BACKOFF.delay(restarts + 1).toNanos();
                 restart();
             }
         } catch (IOException | RuntimeException e) {
@@ -348,13 +345,11 @@ final class RaftServerSupervisor {
     }
 
     private void awaitClosed(Supplier<LifeCycle.State> state) throws IOException {
-        long beganNs = System.nanoTime();
-        while (state.get() != LifeCycle.State.CLOSED) {
-            if (System.nanoTime() - beganNs > TimeUnit.MILLISECONDS.toNanos(LONGEST_CLOSE_MS)) {
-                throw new IOException("the cluster state server of " + settings.peerId()
-                        + " did not stop in time: it is still " + state.get());
-            }
-            LockSupport.parkNanos(CLOSE_POLL_NS);
+        if (!RetryPolicy.FAST
+                .within(Duration.ofMillis(LONGEST_CLOSE_MS))
+                .await(() -> state.get() == LifeCycle.State.CLOSED)) {
+            throw new IOException("the cluster state server of " + settings.peerId()
+                    + " did not stop in time: it is still " + state.get());
         }
     }
 

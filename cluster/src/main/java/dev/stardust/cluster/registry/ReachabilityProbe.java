@@ -1,5 +1,6 @@
 package dev.stardust.cluster.registry;
 
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
@@ -18,7 +19,7 @@ final class ReachabilityProbe {
     private static final long POLL_INTERVAL_NS = TimeUnit.MILLISECONDS.toNanos(1);
 
     /** The retry interval for a port that refuses connections, whose server may be restarting. */
-    private static final long RETRY_INTERVAL_NS = TimeUnit.MILLISECONDS.toNanos(200);
+    private static final RetryPolicy RECONNECT = RetryPolicy.everyMs(200);
 
     private final String address;
     private SocketChannel channel;
@@ -74,7 +75,7 @@ final class ReachabilityProbe {
             return answered;
         } catch (IOException | UnresolvedAddressException e) {
             disconnect();
-            nextNs = System.nanoTime() + RETRY_INTERVAL_NS;
+            nextNs = System.nanoTime() + RECONNECT.delay().toNanos();
             return false;
         }
     }

@@ -44,7 +44,7 @@ public interface Registry {
      * @return the answer of the change that was applied
      */
     default <T> CompletionStage<T> change(String what, Function<RegistryState, Change<T>> decide) {
-        return Change.attempt(this, what, decide, Change.ATTEMPTS);
+        return Change.attempt(this, what, decide, Change.ON_CONFLICT.start());
     }
 
     /** Returns the term in which this node is the leader; empty if it is not. */

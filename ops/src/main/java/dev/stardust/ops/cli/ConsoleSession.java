@@ -1,9 +1,11 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.resource.Guests;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.UUID;
 import org.jline.terminal.Attributes;
@@ -18,9 +20,8 @@ final class ConsoleSession {
     private static final int LEAVE = 0x1d;
 
     /** How long to wait for a key before polling the guest's output. The wait grows while the console is idle. */
-    private static final int SHORTEST_WAIT_MS = 10;
+    private static final RetryPolicy KEY_WAIT = RetryPolicy.everyMs(10).doublingTo(Duration.ofMillis(160));
 
-    private static final int LONGEST_WAIT_MS = 160;
     private static final int MAX_KEYS = 4096;
 
     private final ApiClient client;
@@ -65,21 +66,21 @@ final class ConsoleSession {
     /** Returns true if the user disconnected, false if the console closed. */
     private boolean relay(Terminal terminal, OutputStream out) throws IOException {
         NonBlockingReader keys = terminal.reader();
-        int waitMs = SHORTEST_WAIT_MS;
+        long idleRounds = 0;
         while (!ended) {
-            boolean left = readKeys(keys, waitMs);
+            boolean left = readKeys(keys, KEY_WAIT.delay(idleRounds + 1).toMillis());
             boolean busy = untaken.length > 0;
             busy |= exchange(out, terminal.getSize());
             if (left) {
                 return true;
             }
-            waitMs = busy ? SHORTEST_WAIT_MS : Math.min(2 * waitMs, LONGEST_WAIT_MS);
+            idleRounds = busy ? 0 : idleRounds + 1;
         }
         return false;
     }
 
     /** Appends typed keys to the pending input. Returns true if the user disconnects. */
-    private boolean readKeys(NonBlockingReader keys, int waitMs) throws IOException {
+    private boolean readKeys(NonBlockingReader keys, long waitMs) throws IOException {
         if (untaken.length >= MAX_KEYS) {
             return false;
         }

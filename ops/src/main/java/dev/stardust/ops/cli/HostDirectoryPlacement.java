@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.resource.FileMark;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Uploads;
@@ -12,7 +13,6 @@ import java.util.Map;
 
 /** Pins a VM that mounts a host directory to the machine on which the CLI runs. */
 final class HostDirectoryPlacement {
-    private static final int ATTEMPTS = 3;
 
     private HostDirectoryPlacement() {}
 
@@ -70,15 +70,15 @@ final class HostDirectoryPlacement {
      */
     private static boolean isHere(ApiClient client, Path folder) {
         try {
-            for (int look = 0; look < ATTEMPTS; look++) {
+            return RetryPolicy.IMMEDIATE.await(() -> {
                 Uploads.State found = client.ask(
                         Uploads.BEGIN, new Uploads.File("folder", folder.toString(), FileMark.of(folder), null, 0));
                 if (found.upload() == null) {
                     return true;
                 }
                 client.ask(Uploads.REMOVE, null, found.upload()); // Retry: the directory may have just been modified.
-            }
-            return false;
+                return false;
+            });
         } catch (NoSuchFileException e) {
             throw new CliException(
                     CliException.NOT_FOUND, "the directory " + folder + " does not exist: create it first");

@@ -1,18 +1,17 @@
 package dev.stardust.ops.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 
 /**
  * Implements a foreground {@code stardust run IMAGE}: starts the VM and stays attached to its command until that exits.
  */
 final class ImageRun {
-    private static final long POLL_MS = 5;
-    private static final long REMOVE_LIMIT_MS = 60_000;
+    private static final RetryPolicy REMOVE_WAIT = RetryPolicy.FAST.withinSeconds(60);
 
     private final ApiClient client;
     private final Map<String, Object> vm;
@@ -108,7 +107,7 @@ final class ImageRun {
         job = RunErrors.withOptionNames(() -> client.post("/vms", vm))
                 .path("job")
                 .asText();
-        while (true) {
+        for (Retry retry = RetryPolicy.FAST.start(); ; ) {
             if (stopped >= 0) {
                 throw new StoppedException();
             }
@@ -124,7 +123,7 @@ final class ImageRun {
                 while (vm.containsKey("runtime") && !planned && stopped < 0) {
                     requireJob();
                     if (!planned) {
-                        sleep();
+                        retry.pause();
                     }
                 }
                 return;
@@ -133,7 +132,7 @@ final class ImageRun {
                     throw e;
                 }
                 requireJob();
-                sleep();
+                retry.pause();
             }
         }
     }
@@ -193,15 +192,11 @@ final class ImageRun {
 
     private void remove() {
         try {
-            long limit = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(REMOVE_LIMIT_MS);
-            while (!session.started()
-                    && client.get("/jobs/" + ApiClient.escape(job))
+            REMOVE_WAIT.await(() -> session.started()
+                    || !client.get("/jobs/" + ApiClient.escape(job))
                             .path("state")
                             .asText()
-                            .equals("running")
-                    && System.nanoTime() < limit) {
-                sleep();
-            }
+                            .equals("running"));
             client.delete("/vms/" + ApiClient.escape(name) + "?force=true");
         } catch (CliException e) {
             if (e.exitCode() != CliException.NOT_FOUND) {
@@ -209,9 +204,5 @@ final class ImageRun {
                 err.flush();
             }
         }
-    }
-
-    private static void sleep() {
-        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(POLL_MS));
     }
 }

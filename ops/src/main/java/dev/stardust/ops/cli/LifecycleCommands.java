@@ -1,13 +1,12 @@
 package dev.stardust.ops.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Vms;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -54,7 +53,6 @@ final class LifecycleCommands {
             },
             footer = {"stardust stop web", "stardust stop -t 30 web db"})
     static class Stop extends OnVms {
-        private static final long POLL_MS = 200;
         private static final Set<String> SHUTTING_DOWN = Set.of("running", "stopping", "outgoing");
 
         /** Seconds that a guest gets after its command has exited, to stop other processes and flush its disks. */
@@ -130,16 +128,13 @@ final class LifecycleCommands {
         }
 
         private static boolean endsWithin(ApiClient client, String vm, int limitS) {
-            long beganNs = System.nanoTime();
-            while (System.nanoTime() - beganNs < TimeUnit.SECONDS.toNanos(limitS)) {
-                String state = client.tree(Vms.GET, null, "", vm).path("state").asText();
-                // After its command exits, a guest is "stopping" while it flushes its disks.
-                if (!SHUTTING_DOWN.contains(state)) {
-                    return true;
-                }
-                LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(POLL_MS));
-            }
-            return false;
+            // After its command exits, a guest is "stopping" while it flushes its disks.
+            return limitS > 0
+                    && RetryPolicy.everyMs(200)
+                            .withinSeconds(limitS)
+                            .await(() -> !SHUTTING_DOWN.contains(client.tree(Vms.GET, null, "", vm)
+                                    .path("state")
+                                    .asText()));
         }
     }
 

@@ -1,5 +1,7 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.setup.BackgroundNode;
@@ -7,15 +9,12 @@ import dev.stardust.ops.setup.NodeConfig;
 import java.io.IOException;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /** Makes the node of this machine run with the wanted options. Each step can be interrupted and repeated. */
 final class NodeStartup {
     private static final long TIMEOUT_S = 180;
-    private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(150);
 
     private final BackgroundNode node;
     private final Consumer<String> progress;
@@ -117,9 +116,9 @@ final class NodeStartup {
     }
 
     private Nodes.Self await(Predicate<ApiClient> staysStarting) throws IOException {
-        long deadlineNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_S);
-        int rejections = 0;
-        while (System.nanoTime() - deadlineNs < 0) {
+        Retry retry = RetryPolicy.everyMs(150).withinSeconds(TIMEOUT_S).start();
+        Retry rejections = RetryPolicy.IMMEDIATE.start();
+        do {
             if (!node.isRunning()) {
                 throw new CliException(
                         CliException.REFUSED,
@@ -134,12 +133,11 @@ final class NodeStartup {
                 }
             } catch (CliException e) {
                 // The node may have written its token just after the client read the file.
-                if (!e.isConnectionFailure() && ++rejections > 2) {
+                if (!e.isConnectionFailure() && !rejections.failed()) {
                     throw e;
                 }
             }
-            LockSupport.parkNanos(POLL_NS);
-        }
+        } while (retry.pause());
         throw new CliException(
                 CliException.TIMEOUT,
                 "the node is not ready after " + TIMEOUT_S + " s. For its log, run: " + node.logCommand());

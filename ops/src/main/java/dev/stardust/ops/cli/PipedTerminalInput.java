@@ -1,10 +1,11 @@
 package dev.stardust.ops.cli;
 
 import dev.stardust.chunk.file.BulkInputStream;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.io.InputStream;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
+import java.time.Duration;
 
 /**
  * Input from a pipe or file for a command that has a terminal in the guest. A terminal cannot be half closed, so the end
@@ -13,13 +14,12 @@ import java.util.concurrent.locks.LockSupport;
  */
 final class PipedTerminalInput extends BulkInputStream {
     private static final byte CTRL_D = 4;
-    private static final long FIRST_PAUSE_MS = 50;
-    private static final long LONGEST_PAUSE_MS = 2_000;
+    private static final RetryPolicy REPEAT = RetryPolicy.everyMs(50).doublingTo(Duration.ofSeconds(2));
 
     private final InputStream source;
     private boolean ended;
     private boolean midLine;
-    private long pauseMs = FIRST_PAUSE_MS;
+    private final Retry repeat = REPEAT.start();
 
     PipedTerminalInput(InputStream source) {
         this.source = source;
@@ -41,8 +41,7 @@ final class PipedTerminalInput extends BulkInputStream {
             midLine = false;
             buffer[offset] = '\n'; // A line editor takes Ctrl-D as the end only on an empty line.
         } else {
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(pauseMs));
-            pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * pauseMs);
+            repeat.pause();
             buffer[offset] = CTRL_D;
         }
         return 1;

@@ -1,6 +1,8 @@
 package dev.stardust.ops.cli;
 
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.resource.FileMark;
 import dev.stardust.ops.resource.Uploads;
 import dev.stardust.ops.resource.Uploads.State;
@@ -13,7 +15,6 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Optional;
 import java.util.UUID;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
@@ -24,8 +25,7 @@ import java.util.function.Function;
 final class Upload {
     private static final int PART_BYTES = 1 << 20;
     private static final byte[] ZEROS = new byte[PART_BYTES];
-    private static final long RETRY_TIMEOUT_S = 60;
-    private static final long PAUSE_MS = 500;
+    private static final RetryPolicy RECONNECT = RetryPolicy.everyMs(500).withinSeconds(60);
 
     private final ApiClient client;
     private final String file;
@@ -242,26 +242,24 @@ final class Upload {
 
     /** Retries a step after connection failures, so that an upload survives a node restart or a short outage. */
     private void withRetries(Runnable step) {
-        long since = System.nanoTime();
-        while (true) {
+        for (Retry retry = RECONNECT.start(); ; ) {
             try {
                 step.run();
                 return;
             } catch (CliException e) {
-                if (!e.isConnectionFailure() || System.nanoTime() - since > TimeUnit.SECONDS.toNanos(RETRY_TIMEOUT_S)) {
+                if (!e.isConnectionFailure() || !pause(retry)) {
                     throw e.isConnectionFailure() && !singleUse
                             ? new CliException(
                                     e.exitCode(), e.getMessage() + "; run the same command again to resume the upload")
                             : e;
                 }
-                pause();
             }
         }
     }
 
-    private static void pause() {
+    private static boolean pause(Retry retry) {
         try {
-            Thread.sleep(PAUSE_MS);
+            return retry.sleep();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new CliException(

@@ -1,27 +1,25 @@
 package dev.stardust.ops.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.resource.Vms;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 
 /** Completes the exit of a VM's main command, so that the user's next command finds the VM stopped or removed. */
 final class VmExit {
-    private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(20);
 
     /** Longer than a guest may take to shut down. Only another attached client that does not read can delay it more. */
-    private static final long LIMIT_NS = TimeUnit.SECONDS.toNanos(15);
+    private static final RetryPolicy EXIT_WAIT = RetryPolicy.everyMs(20).withinSeconds(15);
 
     private VmExit() {}
 
     /** Waits until a VM whose main command has exited or was killed has stopped, and removes it if it has --rm. */
     static void await(ApiClient client, String vm) {
-        long startNs = System.nanoTime();
+        Retry retry = EXIT_WAIT.start();
         try {
             JsonNode shown = client.tree(Vms.GET, null, "", vm);
             JsonNode id = shown.path("id");
-            while (isStopping(shown) && System.nanoTime() - startNs < LIMIT_NS) {
-                LockSupport.parkNanos(POLL_NS);
+            while (isStopping(shown) && retry.pause()) {
                 shown = client.tree(Vms.GET, null, "", vm);
                 if (!shown.path("id").equals(id)) {
                     return;

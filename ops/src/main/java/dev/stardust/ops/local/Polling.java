@@ -1,5 +1,8 @@
 package dev.stardust.ops.local;
 
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
+import java.time.Duration;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -12,7 +15,7 @@ public final class Polling {
 
     /** Returns once the condition holds. An exception from the condition counts as false. */
     public static void await(String what, int timeoutMs, BooleanSupplier condition) {
-        long end = System.nanoTime() + timeoutMs * 1_000_000L;
+        Retry retry = RetryPolicy.POLL.within(Duration.ofMillis(timeoutMs)).start();
         RuntimeException last = null;
         do {
             try {
@@ -23,16 +26,19 @@ public final class Polling {
             } catch (RuntimeException e) {
                 last = e;
             }
-            try {
-                Thread.sleep(100);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                throw new IllegalStateException("interrupted while waiting: " + what, e);
-            }
-        } while (System.nanoTime() < end);
+        } while (sleep(retry, what));
         throw new IllegalStateException(
                 "timed out after " + timeoutMs / 1000 + " s waiting until: " + what
                         + (last == null ? "" : " (" + last.getMessage() + ")"),
                 last);
+    }
+
+    private static boolean sleep(Retry retry, String what) {
+        try {
+            return retry.sleep();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IllegalStateException("interrupted while waiting: " + what, e);
+        }
     }
 }

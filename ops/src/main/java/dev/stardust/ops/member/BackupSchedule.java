@@ -3,12 +3,14 @@ package dev.stardust.ops.member;
 import dev.stardust.chunk.s3.BackupStore;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.resource.Buckets;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.spec.SnapshotPolicy;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -31,7 +33,7 @@ import java.util.stream.Stream;
 public record BackupSchedule(
         Buckets.ScheduleRequest settings, long sinceMs, long lastRunMs, String problem, List<String> backups) {
     private static final String SETTING = "bucket/schedule";
-    private static final long RETRY_MS = TimeUnit.MINUTES.toMillis(10);
+    private static final RetryPolicy AFTER_FAILURE = RetryPolicy.every(Duration.ofMinutes(10));
 
     public static Optional<BackupSchedule> in(Picture picture) {
         return picture.find(Kind.SETTINGS, SETTING).map(text -> Json.read(text, BackupSchedule.class));
@@ -63,7 +65,7 @@ public record BackupSchedule(
     /** Returns when the next backup is due. A last run far in the future, from a wrong clock, does not delay it. */
     public long dueMs(long nowMs) {
         long everyMs = TimeUnit.SECONDS.toMillis(settings.everyS());
-        long waitMs = problem.isEmpty() ? everyMs : Math.min(everyMs, RETRY_MS);
+        long waitMs = problem.isEmpty() ? everyMs : Math.min(everyMs, AFTER_FAILURE.delayMs());
         return lastRunMs == 0 || lastRunMs > nowMs + waitMs ? nowMs : lastRunMs + waitMs;
     }
 

@@ -1,6 +1,7 @@
 package dev.stardust.ops.member;
 
 import dev.stardust.cluster.membership.Hosts;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.actor.Inventory;
 import dev.stardust.vm.actor.LocalVmHost;
 import dev.stardust.vm.actor.VmRecord;
@@ -12,7 +13,6 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.worker.MachineInfo;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.Workers;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
  */
 final class InventoryReader {
     private static final Logger LOG = LoggerFactory.getLogger(InventoryReader.class);
-    private static final Duration RETRY = Duration.ofSeconds(2);
+    private static final RetryPolicy AFTER_FAILURE = RetryPolicy.everyMs(2_000);
 
     private InventoryReader() {}
 
@@ -37,7 +37,7 @@ final class InventoryReader {
             String hostId, Catalog catalog, LocalVmHost host, Workers workers) {
         return once(hostId, catalog, host, workers).exceptionallyCompose(failure -> {
             LOG.warn("cannot reconcile this host's VMs with the cluster state yet, retrying: {}", failure.getMessage());
-            return Hosts.later(RETRY, () -> read(hostId, catalog, host, workers));
+            return Hosts.later(AFTER_FAILURE.delay(), () -> read(hostId, catalog, host, workers));
         });
     }
 

@@ -7,6 +7,8 @@ import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.StateCipher;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.security.KeyEnvelope;
 import dev.stardust.cluster.security.keys.HostKeys;
 import dev.stardust.cluster.security.keys.KeyEntries;
@@ -34,7 +36,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -47,10 +48,9 @@ import java.util.stream.Collectors;
  * block.
  */
 final class EncryptionSwitch {
-    private static final long POLL_MS = 500;
 
     /** How long a host may report a problem before the run fails. */
-    private static final long PATIENCE_NS = TimeUnit.MINUTES.toNanos(1);
+    private static final RetryPolicy HOST_WAIT = RetryPolicy.everyMs(500).withinSeconds(60);
 
     private final Settings settings;
     private final ClusterSession session;
@@ -146,10 +146,7 @@ final class EncryptionSwitch {
 
     /** Makes the leader encrypt the Raft log. A peer without the key could no longer follow it. */
     private void start(Set<String> hosts) throws InterruptedException {
-        long endNs = System.nanoTime() + PATIENCE_NS;
-        while (!KeyEntries.holders(session.state()).containsAll(hosts) && System.nanoTime() - endNs < 0) {
-            Thread.sleep(POLL_MS);
-        }
+        HOST_WAIT.awaitInterruptibly(() -> KeyEntries.holders(session.state()).containsAll(hosts));
         Member member = session.member();
         change(state -> {
             Picture now = member.catalog().now();
@@ -180,19 +177,18 @@ final class EncryptionSwitch {
 
     private ClusterProgress await(Consumer<ClusterProgress> listener, Predicate<ClusterProgress> reached)
             throws InterruptedException {
-        long healthyNs = System.nanoTime();
-        while (true) {
+        for (Retry retry = HOST_WAIT.start(); ; ) {
             ClusterProgress all = status();
             listener.accept(all);
             if (reached.test(all)) {
                 return all;
             }
             if (all.hosts().stream().allMatch(host -> host.problem() == null)) {
-                healthyNs = System.nanoTime();
-            } else if (System.nanoTime() - healthyNs > PATIENCE_NS) {
+                retry.reset();
+            }
+            if (!retry.sleep()) {
                 requireNoProblem("the encryption has not finished", all, host -> true);
             }
-            Thread.sleep(POLL_MS);
         }
     }
 

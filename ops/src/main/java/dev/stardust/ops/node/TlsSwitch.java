@@ -4,6 +4,8 @@ import dev.stardust.cluster.event.EventDesk;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.KeyEnvelope;
 import dev.stardust.cluster.security.TlsStage;
@@ -34,7 +36,6 @@ import java.util.stream.Stream;
  * stores its own stage, so a new run resumes an interrupted one. Calls block.
  */
 final class TlsSwitch {
-    private static final long POLL_MS = 200;
     private static final Duration ACTORS_WITHIN = Duration.ofSeconds(1);
 
     private final ClusterSession session;
@@ -161,8 +162,10 @@ final class TlsSwitch {
      * off by its stage, because the quorum may need that host.
      */
     private List<Peers.Peer> awaitReady() throws InterruptedException {
-        long endNs = System.nanoTime() + AuthorityInstaller.FENCING_PAUSE.toNanos();
-        while (true) {
+        for (Retry retry = RetryPolicy.everyMs(200)
+                        .within(AuthorityInstaller.FENCING_PAUSE)
+                        .start();
+                ; ) {
             session.currentMember()
                     .ifPresent(member -> picture = member.catalog().now());
             Map<String, String> others = peers.others(picture);
@@ -181,14 +184,13 @@ final class TlsSwitch {
             if (unwell.isEmpty()) {
                 return hosts;
             }
-            if (System.nanoTime() - endNs > 0) {
+            if (!retry.sleep()) {
                 throw new ClusterException(
                         ErrorCode.TIMEOUT,
                         "the switch to TLS has stopped, because these hosts do not respond or have not rejoined the"
                                 + " cluster: " + String.join(", ", names(unwell.stream()))
                                 + ". Check their logs, start the nodes that are down, and run 'stardust cluster secure' again");
             }
-            Thread.sleep(POLL_MS);
         }
     }
 

@@ -1,6 +1,7 @@
 package dev.stardust.scheduler.actor;
 
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.DrainPlan.Fate;
@@ -29,7 +30,7 @@ import java.util.function.Function;
 /** Moves VMs off drained hosts, a few at a time, as each host's {@link DrainPlan} specifies. Runs on the leader. */
 final class DrainController {
     private static final int MAX_CONCURRENT_MOVES = 2;
-    private static final long RETRY_INTERVAL_MS = 30_000;
+    private static final RetryPolicy MOVES = RetryPolicy.everyMs(30_000);
 
     /** After this many failed migrations, the VM is reported as stuck. */
     private static final int MAX_FAILURES = 2;
@@ -90,7 +91,7 @@ final class DrainController {
         Function<Step, Long> tried = step -> triedMs.getOrDefault(Map.entry(step.vm(), picture.placed(step.vm())), 0L);
         List<Step> next = steps.stream()
                 .filter(step -> step.fate() == Fate.QUEUED || step.fate() == Fate.STUCK)
-                .filter(step -> Math.abs(nowMs - tried.apply(step)) >= RETRY_INTERVAL_MS)
+                .filter(step -> Math.abs(nowMs - tried.apply(step)) >= MOVES.delayMs())
                 .sorted(Comparator.comparing(tried).thenComparing(step -> mustStopFirst(picture, views.get(step.vm()))))
                 .limit(Math.max(
                         0,

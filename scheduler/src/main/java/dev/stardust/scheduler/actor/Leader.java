@@ -3,9 +3,12 @@ package dev.stardust.scheduler.actor;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.scheduler.actor.Scheduler.Decided;
 import dev.stardust.scheduler.actor.Scheduler.Progress;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -18,14 +21,13 @@ import org.apache.pekko.actor.typed.ActorRef;
 /** A client of the scheduler on the current leader. It submits requests and follows their progress. */
 public final class Leader {
     private static final Duration DECISION_TIMEOUT = Duration.ofSeconds(60);
-    private static final int TRIES = 20;
-    private static final Duration RETRY = Duration.ofMillis(500);
+    private static final RetryPolicy ELECTION = RetryPolicy.everyMs(500).attempts(20);
     private static final Duration FOLLOW_TIMEOUT = Duration.ofSeconds(5);
     private static final Duration FOLLOW_EVERY = Duration.ofMillis(100);
-    private static final int UNANSWERED_LIMIT = 5;
+    private static final RetryPolicy UNANSWERED = RetryPolicy.POLL.attempts(5);
 
     /** How long a client waits for the next leader to resume a stored rollout. */
-    private static final Duration HANDOVER_TIMEOUT = Duration.ofSeconds(45);
+    private static final RetryPolicy HANDOVER = RetryPolicy.everyMs(500).withinSeconds(45);
 
     /** A decision, and the id of the host that made it. */
     public record Decision(String host, Decided decided) {}
@@ -48,7 +50,13 @@ public final class Leader {
      * with the reason if the request is refused.
      */
     public CompletionStage<Decision> decide(String what, Function<ActorRef<Decided>, Scheduler.Command> request) {
-        return ask(what, request, TRIES).thenApply(decision -> {
+        return ELECTION.repeatUntil(Objects::nonNull, () -> ask(what, request)).thenApply(decision -> {
+            if (decision == null) {
+                throw new ClusterException(
+                        ErrorCode.TIMEOUT,
+                        "the cluster has no leader: check that a majority of the voters is running, with 'stardust"
+                                + " node ls'");
+            }
             Decided decided = decision.decided();
             if (decided.code() != null) {
                 throw new ClusterException(decided.code(), decided.message());
@@ -61,25 +69,12 @@ public final class Leader {
      * Retries if the leader has changed. That is safe, because a scheduler that is not the leader rejects a request
      * without acting on it.
      */
-    private CompletionStage<Decision> ask(
-            String what, Function<ActorRef<Decided>, Scheduler.Command> request, int tries) {
+    private CompletionStage<Decision> ask(String what, Function<ActorRef<Decided>, Scheduler.Command> request) {
         String host = leader.get().orElse("");
-        CompletionStage<Decision> asked = host.isEmpty()
+        return host.isEmpty()
                 ? CompletableFuture.completedFuture(null)
                 : hosts.<Scheduler.Command, Decided>ask(host, Scheduler.NAME, DECISION_TIMEOUT, what, request)
                         .thenApply(decided -> decided.elsewhere() ? null : new Decision(host, decided));
-        return asked.thenCompose(decision -> {
-            if (decision != null) {
-                return CompletableFuture.completedFuture(decision);
-            }
-            if (tries <= 1) {
-                throw new ClusterException(
-                        ErrorCode.TIMEOUT,
-                        "the cluster has no leader: check that a majority of the voters is running, with 'stardust"
-                                + " node ls'");
-            }
-            return Hosts.later(RETRY, () -> ask(what, request, tries - 1));
-        });
     }
 
     /** Polls the host that accepted a request until the work has finished. Fails with the reason if the work failed. */
@@ -109,7 +104,7 @@ public final class Leader {
      */
     public CompletionStage<Void> follow(
             Decision decision, Consumer<Progress> listener, BooleanSupplier stored, Function<Boolean, String> lost) {
-        return follow(decision, listener, stored, lost, 0, System.nanoTime());
+        return follow(decision, listener, stored, lost, 0, HANDOVER.start());
     }
 
     private CompletionStage<Void> follow(
@@ -118,7 +113,7 @@ public final class Leader {
             BooleanSupplier stored,
             Function<Boolean, String> lost,
             int unanswered,
-            long answeredNs) {
+            Retry handover) {
         // Limits the polling rate, because an older scheduler responds immediately.
         CompletionStage<Void> due = Hosts.later(FOLLOW_EVERY, () -> CompletableFuture.completedStage(null));
         return hosts.<Scheduler.Command, Progress>ask(
@@ -131,15 +126,13 @@ public final class Leader {
                     if (failure != null || !progress.known()) {
                         Decision atLeader = new Decision(leader.get().orElse(decision.host()), decision.decided());
                         boolean waits = stored.getAsBoolean();
-                        boolean patient = waits
-                                ? System.nanoTime() - answeredNs < HANDOVER_TIMEOUT.toNanos()
-                                : failure != null && unanswered < UNANSWERED_LIMIT;
+                        boolean patient = waits ? handover.failed() : failure != null && UNANSWERED.allows(unanswered);
                         // The next leader may have finished the work already, so it is asked at least once.
                         if (patient || !atLeader.equals(decision)) {
                             Decision next = patient && !waits ? decision : atLeader;
                             return Hosts.later(
-                                    waits ? RETRY : FOLLOW_EVERY,
-                                    () -> follow(next, listener, stored, lost, unanswered + 1, answeredNs));
+                                    (waits ? HANDOVER : UNANSWERED).delay(),
+                                    () -> follow(next, listener, stored, lost, unanswered + 1, handover));
                         }
                         if (waits) {
                             throw new ClusterException(ErrorCode.TIMEOUT, lost.apply(true));
@@ -155,7 +148,7 @@ public final class Leader {
                     if (progress.ended()) {
                         return CompletableFuture.<Void>completedFuture(null);
                     }
-                    return due.thenCompose(now -> follow(decision, listener, stored, lost, 0, System.nanoTime()));
+                    return due.thenCompose(now -> follow(decision, listener, stored, lost, 0, HANDOVER.start()));
                 })
                 .thenCompose(stage -> stage);
     }

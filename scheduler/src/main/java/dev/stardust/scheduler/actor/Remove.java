@@ -1,11 +1,12 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.StopCause;
@@ -33,7 +34,6 @@ import org.apache.pekko.actor.typed.ActorRef;
 public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> replyTo)
         implements SchedulerRequest, ClusterMessage {
     private static final Duration REMOVE_TIMEOUT = Duration.ofSeconds(30);
-    private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
 
     /** How long a guest may take to flush its volumes. This is slightly longer than it gets after its command exits. */
     private static final Duration WRITE_LIMIT = Duration.ofSeconds(12);
@@ -81,7 +81,9 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
                         return awaitStop(
                                 hosts,
                                 host,
-                                System.nanoTime() + WRITE_LIMIT.plus(patience).toNanos());
+                                RetryPolicy.POLL
+                                        .within(WRITE_LIMIT.plus(patience))
+                                        .start());
                     }
                     return runs && writes ? flushVolumes(hosts, host) : CompletableFuture.<Void>completedFuture(null);
                 })
@@ -96,23 +98,21 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
 
     /** Shuts a running guest down, so that it flushes its volumes. A guest without a guest agent stops immediately. */
     private CompletionStage<Void> flushVolumes(HostDesk hosts, String host) {
-        long endNs = System.nanoTime() + WRITE_LIMIT.toNanos();
+        Retry retry = RetryPolicy.POLL.within(WRITE_LIMIT).start();
         return hosts.tell(
                         host,
                         vm,
                         WRITE_LIMIT,
                         told -> new HostActor.Act(vm, HostActor.Verb.SHUT_DOWN, GRACE_PERIOD_S, REMOVAL, told))
-                .thenCompose(asked -> awaitStop(hosts, host, endNs));
+                .thenCompose(asked -> awaitStop(hosts, host, retry));
     }
 
-    private CompletionStage<Void> awaitStop(HostDesk hosts, String host, long endNs) {
-        return hosts.look(host, vm).thenCompose(view -> {
-            boolean runs =
-                    view.filter(v -> v.in(VmState.RUNNING, VmState.STOPPING)).isPresent();
-            return runs && System.nanoTime() < endNs
-                    ? Hosts.later(POLL_INTERVAL, () -> awaitStop(hosts, host, endNs))
-                    : CompletableFuture.completedFuture(null);
-        });
+    private CompletionStage<Void> awaitStop(HostDesk hosts, String host, Retry retry) {
+        return retry.repeatUntil(
+                        view -> view.filter(v -> v.in(VmState.RUNNING, VmState.STOPPING))
+                                .isEmpty(),
+                        () -> hosts.look(host, vm))
+                .thenApply(last -> null);
     }
 
     private CompletionStage<Void> deleteEntries(Catalog catalog, Placement place, VmEntry entry) {

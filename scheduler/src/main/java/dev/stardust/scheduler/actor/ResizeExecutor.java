@@ -1,12 +1,13 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.Reconfigure;
 import dev.stardust.vm.actor.Reconfigure.Result;
@@ -35,7 +36,7 @@ import java.util.stream.Collectors;
  * unknown the reservation stays, and the leader repeats the request.
  */
 final class ResizeExecutor {
-    private static final Duration RETRY_DELAY = Duration.ofMillis(500);
+    private static final RetryPolicy WHILE_UNKNOWN = RetryPolicy.everyMs(500);
 
     /** How long a host may be busy with the first request, or with its own start. */
     private static final Duration SETTLE_TIMEOUT = Duration.ofMinutes(1);
@@ -116,11 +117,12 @@ final class ResizeExecutor {
 
     /** Sends the request again, until the host reports what the VM has. */
     CompletionStage<Void> repeat() {
-        return repeatUntil(System.nanoTime()
-                + SETTLE_TIMEOUT.plusSeconds(resize.timeoutS()).toNanos());
+        return repeat(WHILE_UNKNOWN
+                .within(SETTLE_TIMEOUT.plusSeconds(resize.timeoutS()))
+                .start());
     }
 
-    private CompletionStage<Void> repeatUntil(long deadlineNs) {
+    private CompletionStage<Void> repeat(Retry retry) {
         return catalog.current().thenCompose(picture -> {
             requireOwnership(picture);
             String host = picture.placed(vm).host();
@@ -131,9 +133,7 @@ final class ResizeExecutor {
                 if (isKnown(result)) {
                     return finish(result, List.of());
                 }
-                return System.nanoTime() < deadlineNs
-                        ? Hosts.later(RETRY_DELAY, () -> repeatUntil(deadlineNs))
-                        : revert(result);
+                return retry.later(() -> repeat(retry), () -> revert(result));
             });
         });
     }

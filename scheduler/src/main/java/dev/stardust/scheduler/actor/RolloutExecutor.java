@@ -4,6 +4,8 @@ import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.scheduler.actor.DeploymentPlan.Step;
 import dev.stardust.scheduler.actor.DeploymentSteps.HostRequest;
 import dev.stardust.scheduler.actor.RolloutWriter.HandedOver;
@@ -50,7 +52,7 @@ final class RolloutExecutor {
     private static final Duration SETTLE_TIMEOUT = Duration.ofMinutes(1);
 
     private static final Duration REMOVE_TIMEOUT = Duration.ofSeconds(20);
-    private static final Duration WATCH_EVERY = Duration.ofMillis(300);
+    private static final RetryPolicy WATCH = RetryPolicy.everyMs(300);
 
     private final Catalog catalog;
     private final HostDesk hosts;
@@ -226,7 +228,7 @@ final class RolloutExecutor {
         writer.requireOwnership(catalog.now());
         return fetchStatus(step).thenCompose(view -> gate.observe(view.orElse(null), nowMs())
                 .map(CompletableFuture::completedStage)
-                .orElseGet(() -> Hosts.later(WATCH_EVERY, () -> watch(step, gate))));
+                .orElseGet(() -> Hosts.later(WATCH.delay(), () -> watch(step, gate))));
     }
 
     private CompletionStage<Optional<VmView>> fetchStatus(Step step) {
@@ -279,7 +281,7 @@ final class RolloutExecutor {
         /** Whether the VM may be busy with a failover or with the same request of an earlier leader. */
         private boolean repeated;
 
-        private long settledByMs;
+        private Retry settling;
 
         /** Whether a live change failed, and the VM's entry records how far it got. */
         private boolean partlyApplied;
@@ -294,17 +296,16 @@ final class RolloutExecutor {
 
         private void repeat() {
             repeated = true;
-            settledByMs = nowMs()
-                    + SETTLE_TIMEOUT
-                            .plusSeconds(step.entry().spec().patienceS())
-                            .toMillis();
+            settling = WATCH.within(
+                            SETTLE_TIMEOUT.plusSeconds(step.entry().spec().patienceS()))
+                    .start();
         }
 
         CompletionStage<VmReply> attempt() {
             return withPlacement(step, picture -> {
                 boolean moved = !picture.placed(step.vm()).equals(step.place());
-                if (moved && settledByMs == 0) {
-                    settledByMs = nowMs() + SETTLE_TIMEOUT.toMillis();
+                if (moved && settling == null) {
+                    settling = WATCH.within(SETTLE_TIMEOUT).start();
                 }
                 boolean first = step.change().kind() == VmChange.Kind.RESTART && sent.add(step.vm());
                 return send(picture, moved)
@@ -425,9 +426,7 @@ final class RolloutExecutor {
         }
 
         private CompletionStage<VmReply> retry(Supplier<CompletionStage<VmReply>> otherwise) {
-            return settledByMs != 0 && nowMs() < settledByMs
-                    ? Hosts.later(WATCH_EVERY, this::attempt)
-                    : otherwise.get();
+            return settling == null ? otherwise.get() : settling.later(this::attempt, otherwise);
         }
 
         private CompletionStage<VmReply> confirmed(Picture asked, VmReply reply) {
@@ -501,7 +500,7 @@ final class RolloutExecutor {
                 return then.apply(picture);
             }
             if (Failover.isFailingOver(picture, step.vm())) {
-                return Hosts.later(WATCH_EVERY, () -> withPlacement(step, then));
+                return Hosts.later(WATCH.delay(), () -> withPlacement(step, then));
             }
             return CompletableFuture.completedFuture(VmReply.failed(
                     step.vm(),

@@ -1,5 +1,6 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.Rules;
 import java.util.OptionalLong;
@@ -12,10 +13,6 @@ import java.util.concurrent.TimeUnit;
 final class RestartPolicy {
     /** A VM that has run this long gets its restart count reset. */
     static final long RESET_AFTER_MS = 600_000;
-
-    private static final long FIRST_DELAY_MS = 1_000;
-    private static final long LONGEST_DELAY_MS = 60_000;
-    private static final int MAX_DOUBLINGS = 6;
 
     private RestartPolicy() {}
 
@@ -37,7 +34,7 @@ final class RestartPolicy {
         // Without live migration a drain moves a workload by restarting it.
         starts |= drained && !vm.spec().hypervisor().driver().has(Capability.SAVE_MEMORY);
         return starts
-                ? OptionalLong.of(Math.min(LONGEST_DELAY_MS, FIRST_DELAY_MS << Math.min(vm.restarts(), MAX_DOUBLINGS)))
+                ? OptionalLong.of(RetryPolicy.BACKOFF.delay(vm.restarts() + 1L).toMillis())
                 : OptionalLong.empty();
     }
 

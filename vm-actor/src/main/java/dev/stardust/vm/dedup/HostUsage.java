@@ -5,6 +5,7 @@ import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.DiskUsage;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterMessage;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.start.BlockingTasks;
 import dev.stardust.vm.start.HostDisks;
 import java.io.IOException;
@@ -21,9 +22,6 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 public final class HostUsage {
     /** The actor's name. */
     public static final String NAME = "usage";
-
-    /** A snapshot or a deduplication pass may replace a disk's files while they are read. */
-    private static final int ATTEMPTS = 3;
 
     private final ChunkNode chunks;
     private final HostDisks disks;
@@ -103,15 +101,14 @@ public final class HostUsage {
 
     /** Missing files are no error: their VM or volume is being created or removed. */
     private <T> T read(BlockingTasks.Work<T> work, T otherwise) {
-        for (int attempt = 1; attempt <= ATTEMPTS; attempt++) {
-            try {
-                return work.get();
-            } catch (IOException | RuntimeException e) {
-                if (attempt == ATTEMPTS && !(e instanceof NoSuchFileException)) {
-                    errors.add(Causes.text(e));
-                }
+        try {
+            // A snapshot or a deduplication pass may replace a disk's files while they are read.
+            return RetryPolicy.IMMEDIATE.call(e -> true, work::get);
+        } catch (IOException | RuntimeException e) {
+            if (!(e instanceof NoSuchFileException)) {
+                errors.add(Causes.text(e));
             }
+            return otherwise;
         }
-        return otherwise;
     }
 }

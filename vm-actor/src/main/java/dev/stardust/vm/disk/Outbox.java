@@ -3,14 +3,16 @@ package dev.stardust.vm.disk;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.volume.Volume;
 import dev.stardust.chunk.volume.WriteBatch;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 
 /**
  * Passes a guest's writes to a replicated volume from the worker to the node. The worker logs the writes in a file and
@@ -31,9 +33,8 @@ public final class Outbox implements AutoCloseable {
     private static final long USUAL_NS = TimeUnit.SECONDS.toNanos(5);
 
     /** A pending request prevents pausing the VM, so a request gives up after this time and the device retries it. */
-    private static final long REQUEST_TIMEOUT_NS = TimeUnit.MILLISECONDS.toNanos(500);
-
-    private static final long POLL_INTERVAL_NS = TimeUnit.MICROSECONDS.toNanos(300);
+    private static final RetryPolicy REQUEST_WAIT =
+            RetryPolicy.every(Duration.ofNanos(300_000)).within(Duration.ofMillis(500));
 
     private final Volume volume;
     private final Path given;
@@ -81,7 +82,7 @@ public final class Outbox implements AutoCloseable {
             throw waits();
         }
         if (bytes >= FULL_BYTES) {
-            handOver(System.nanoTime() + REQUEST_TIMEOUT_NS);
+            handOver(REQUEST_WAIT.start());
         }
         if (file == null) {
             file = new OutboxFile(filling);
@@ -89,13 +90,13 @@ public final class Outbox implements AutoCloseable {
     }
 
     synchronized void flush() throws IOException {
-        long endNs = System.nanoTime() + REQUEST_TIMEOUT_NS;
+        Retry retry = REQUEST_WAIT.start();
         try {
             if (bytes > 0) {
-                handOver(endNs);
+                handOver(retry);
             }
             volume.flush();
-            awaitTaken(endNs);
+            awaitTaken(retry);
             flushFirstNs = System.nanoTime();
         } catch (BackendWaitException e) {
             flushFirstNs = System.nanoTime() + USUAL_NS;
@@ -108,24 +109,23 @@ public final class Outbox implements AutoCloseable {
         if (file == null) {
             Files.deleteIfExists(filling);
         } else if (file.isPlain()) {
-            handOver(System.nanoTime() + REQUEST_TIMEOUT_NS);
+            handOver(REQUEST_WAIT.start());
         }
     }
 
-    private void handOver(long endNs) throws IOException {
-        awaitTaken(endNs);
+    private void handOver(Retry retry) throws IOException {
+        awaitTaken(retry);
         file.truncate(bytes); // Drops a partial record left by a write that ran out of space.
         Files.move(filling, given, StandardCopyOption.ATOMIC_MOVE);
         close();
         events.emit(EVENT, Map.of());
     }
 
-    private void awaitTaken(long endNs) throws BackendWaitException {
+    private void awaitTaken(Retry retry) throws BackendWaitException {
         while (!Files.notExists(given)) {
-            if (System.nanoTime() - endNs >= 0) {
+            if (!retry.pause()) {
                 throw waits();
             }
-            LockSupport.parkNanos(POLL_INTERVAL_NS);
         }
     }
 

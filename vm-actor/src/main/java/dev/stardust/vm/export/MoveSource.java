@@ -1,5 +1,7 @@
 package dev.stardust.vm.export;
 
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.hypervisor.machine.Resources;
@@ -13,14 +15,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
 /** Writes the memory and device state of a machine that moves to another worker. See {@link MoveOps}. */
 final class MoveSource {
-    private static final long FLUSH_TIMEOUT_NS = TimeUnit.SECONDS.toNanos(10);
-    private static final long FLUSH_RETRY_NS = TimeUnit.MILLISECONDS.toNanos(10);
+    private static final RetryPolicy FLUSH_WAIT = RetryPolicy.FAST.withinSeconds(10);
 
     private final HostedMachine vm;
     private final LocalMachine machine;
@@ -87,18 +86,16 @@ final class MoveSource {
 
     /** The new worker continues a replicated volume's log, so the node must have taken all earlier writes. */
     static void flushDisks(HostedMachine vm, BooleanSupplier stopped) throws IOException {
-        long endNs = System.nanoTime() + FLUSH_TIMEOUT_NS;
-        while (true) {
+        for (Retry retry = FLUSH_WAIT.start(); ; ) {
             try {
                 for (BlockBackend disk : vm.disks()) {
                     disk.flush();
                 }
                 return;
             } catch (BackendWaitException e) {
-                if (stopped.getAsBoolean() || System.nanoTime() - endNs > 0) {
+                if (stopped.getAsBoolean() || !retry.pause()) {
                     throw new IOException("the VM is " + e.waitsFor(), e);
                 }
-                LockSupport.parkNanos(FLUSH_RETRY_NS);
             }
         }
     }

@@ -1,6 +1,8 @@
 package dev.stardust.vm.folder;
 
 import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.libc.ListeningSockets;
 import dev.stardust.vm.device.SharedFolder;
 import dev.stardust.vm.network.PidFile;
@@ -14,8 +16,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 
 /**
  * Shares host directories with VMs by running one sandboxed virtiofsd per directory. Each process keeps running while
@@ -26,8 +26,7 @@ public final class HostFolders {
     private static final String SOCKET = ".sock";
     private static final String PID = ".pid";
 
-    private static final long READY_WITHIN_NS = TimeUnit.SECONDS.toNanos(20);
-    private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(5);
+    private static final RetryPolicy START_WAIT = RetryPolicy.FAST.withinSeconds(20);
 
     /**
      * Bind-mounts $1 at $2 in a private mount namespace, read-only if $3 is ro, and runs the remaining arguments. Not
@@ -138,14 +137,13 @@ public final class HostFolders {
                 .redirectOutput(log.toFile())
                 .start();
         Files.writeString(vm.resolve(tag + PID), process.pid() + "\n");
-        long end = System.nanoTime() + READY_WITHIN_NS;
+        Retry retry = START_WAIT.start();
         while (!ListeningSockets.has(socket)) {
-            if (!process.isAlive() || System.nanoTime() > end) {
+            if (!process.isAlive() || !retry.pause()) {
                 process.destroyForcibly();
                 throw new IOException("cannot share the host directory " + folder + " with the guest: "
                         + Files.readString(log, StandardCharsets.ISO_8859_1).strip());
             }
-            LockSupport.parkNanos(POLL_NS);
         }
     }
 

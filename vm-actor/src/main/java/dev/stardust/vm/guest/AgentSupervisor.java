@@ -1,8 +1,10 @@
 package dev.stardust.vm.guest;
 
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.agent.ExitStatus;
 import dev.stardust.vm.agent.WorkloadStatus;
 import dev.stardust.vm.spec.HealthCheck;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongUnaryOperator;
@@ -23,8 +25,7 @@ final class AgentSupervisor {
     private static final int EACCES = 13;
     private static final int EBUSY = 16;
 
-    private static final long FIRST_DELAY_MS = 100;
-    private static final long LONGEST_DELAY_MS = 3_000;
+    private static final RetryPolicy RECONNECT = RetryPolicy.POLL.doublingTo(Duration.ofSeconds(3));
     private static final long PING_INTERVAL_MS = 15_000;
 
     /** A guest on an overloaded host responds late. After this much silence the connection counts as dead. */
@@ -82,7 +83,7 @@ final class AgentSupervisor {
     private final boolean command;
     private final HealthCheck check;
     private Phase phase = Phase.CONNECTING;
-    private long delayMs = FIRST_DELAY_MS;
+    private long failedConnects;
     private long retryAtMs = NEVER;
     private long pingAtMs = NEVER;
     private long pingUntilMs = NEVER;
@@ -182,7 +183,7 @@ final class AgentSupervisor {
         checkUntilMs = later.applyAsLong(checkUntilMs);
         if (phase == Phase.RESTING) {
             retryAtMs = NEVER;
-            delayMs = FIRST_DELAY_MS;
+            failedConnects = 0;
             return begin();
         }
         return phase == Phase.UP || phase == Phase.PREPARING ? steps(Do.SET_TIME) : steps();
@@ -235,8 +236,7 @@ final class AgentSupervisor {
 
     List<Step> notConnected(long nowMs) {
         phase = Phase.RESTING;
-        retryAtMs = nowMs + delayMs;
-        delayMs = Math.min(2 * delayMs, LONGEST_DELAY_MS);
+        retryAtMs = nowMs + RECONNECT.delay(++failedConnects).toMillis();
         return steps();
     }
 
@@ -256,7 +256,7 @@ final class AgentSupervisor {
     }
 
     List<Step> workloadStatus(WorkloadStatus status, long nowMs) {
-        delayMs = FIRST_DELAY_MS;
+        failedConnects = 0;
         return switch (status.state()) {
             case NONE -> steps(Do.START_WORKLOAD);
             case RUNNING -> workloadRuns(nowMs);
@@ -290,7 +290,7 @@ final class AgentSupervisor {
     }
 
     List<Step> pong(long nowMs) {
-        delayMs = FIRST_DELAY_MS;
+        failedConnects = 0;
         pingUntilMs = NEVER;
         pingAtMs = nowMs + PING_INTERVAL_MS;
         return steps();

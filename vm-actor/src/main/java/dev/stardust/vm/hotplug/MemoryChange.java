@@ -1,5 +1,7 @@
 package dev.stardust.vm.hotplug;
 
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.agent.GuestHotplug;
@@ -7,11 +9,10 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.worker.HotplugOps;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.ToIntFunction;
 import java.util.stream.IntStream;
 
@@ -20,11 +21,8 @@ record MemoryChange(LiveVm vm) {
     /** A shrunk guest keeps this much available memory, so that its kernel kills no process. */
     private static final int RESERVE_MIB = 16;
 
-    private static final long MIN_POLL_NS = TimeUnit.MILLISECONDS.toNanos(2);
-    private static final long MAX_POLL_NS = TimeUnit.MILLISECONDS.toNanos(100);
-
-    /** The polling interval is this fraction of the time so far. */
-    private static final int POLL_DIVISOR = 16;
+    /** Each pause adds about a sixteenth of the time so far, so a quick change is noticed quickly. */
+    private static final RetryPolicy POLLING = RetryPolicy.everyMs(2).growing(17.0 / 16, Duration.ofMillis(100));
 
     void to(ResolvedSpec wanted) throws IOException {
         List<Integer> before = nodes();
@@ -130,14 +128,11 @@ record MemoryChange(LiveVm vm) {
 
     /** Returns the value when it has reached the target, or at the timeout. */
     private int await(ToIntFunction<HotplugOps.Status> value, int target) {
-        long startNs = System.nanoTime();
-        while (true) {
+        for (Retry retry = POLLING.within(vm.timeout).start(); ; ) {
             int now = value.applyAsInt(LiveVm.status(vm.machine()));
-            long waitedNs = System.nanoTime() - startNs;
-            if (now == target || waitedNs > vm.timeout.toNanos()) {
+            if (now == target || !retry.pause()) {
                 return now;
             }
-            LockSupport.parkNanos(Math.min(MAX_POLL_NS, MIN_POLL_NS + waitedNs / POLL_DIVISOR));
         }
     }
 

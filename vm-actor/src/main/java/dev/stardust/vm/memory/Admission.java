@@ -1,9 +1,9 @@
 package dev.stardust.vm.memory;
 
-import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import java.time.Duration;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -11,7 +11,6 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /** Delays starts and wake-ups while their host is critically short of memory. Thread-safe. */
 public final class Admission {
-    private static final long POLL_MS = 50;
     private static final long TIMEOUT_S = 60;
 
     /** Admitted memory stays set aside for as long as a slow disk needs to load it. */
@@ -27,22 +26,21 @@ public final class Admission {
 
     /** Completes when a VM may start that takes this much memory before it can be paused. */
     public CompletionStage<Void> await(long bytes) {
-        return await(bytes, System.nanoTime());
+        return await(bytes, RetryPolicy.everyMs(50).withinSeconds(TIMEOUT_S).start());
     }
 
-    private synchronized CompletionStage<Void> await(long bytes, long startNs) {
+    private synchronized CompletionStage<Void> await(long bytes, Retry retry) {
         if (bytes + promisedBytes.get() <= availableBytes) {
             promisedBytes.addAndGet(bytes);
             CompletableFuture.delayedExecutor(bytes / LOADED_BYTES_PER_MS, TimeUnit.MILLISECONDS)
                     .execute(() -> promisedBytes.addAndGet(-bytes));
             return CompletableFuture.completedStage(null);
         }
-        if (System.nanoTime() - startNs > TimeUnit.SECONDS.toNanos(TIMEOUT_S)) {
-            return CompletableFuture.failedStage(new ClusterException(
-                    ErrorCode.REFUSED,
-                    "its host has been short of memory for " + TIMEOUT_S
-                            + " s. Stop other VMs there; 'stardust stats' shows the largest"));
-        }
-        return Hosts.later(Duration.ofMillis(POLL_MS), () -> await(bytes, startNs));
+        return retry.later(
+                () -> await(bytes, retry),
+                () -> CompletableFuture.failedStage(new ClusterException(
+                        ErrorCode.REFUSED,
+                        "its host has been short of memory for " + TIMEOUT_S
+                                + " s. Stop other VMs there; 'stardust stats' shows the largest")));
     }
 }

@@ -1,6 +1,7 @@
 package dev.stardust.vm.network;
 
 import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,7 +29,6 @@ public final class HostNetwork implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HostNetwork.class);
 
     private static final long LINGER_S = 30;
-    private static final long PORT_POLL_MS = 100;
     private static final int DNS_PORT = 53;
     private static final Path TUN = Path.of("/dev/net/tun");
 
@@ -265,7 +265,7 @@ public final class HostNetwork implements AutoCloseable {
     private synchronized void awaitPorts(GuestNic nic) {
         attempt("publish the ports of VM " + nic.vm(), () -> reopenPorts(nic));
         if (!ports.isComplete(nic)) {
-            CompletableFuture.delayedExecutor(PORT_POLL_MS, TimeUnit.MILLISECONDS)
+            CompletableFuture.delayedExecutor(RetryPolicy.POLL.delayMs(), TimeUnit.MILLISECONDS)
                     .execute(() -> awaitPorts(nic));
         }
     }

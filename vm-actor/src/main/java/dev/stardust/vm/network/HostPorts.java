@@ -1,5 +1,6 @@
 package dev.stardust.vm.network;
 
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -27,7 +28,7 @@ import org.slf4j.LoggerFactory;
 final class HostPorts implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HostPorts.class);
     private static final int STACK_BYTES = 256 << 10;
-    private static final long REST_MS = 10;
+    private static final RetryPolicy AFTER_FAILURE = RetryPolicy.everyMs(10);
 
     private final Map<GuestNic, List<Closeable>> relays = new HashMap<>();
 
@@ -162,7 +163,7 @@ final class HostPorts implements AutoCloseable {
     /** Sleeps after an error, so that a persistent error does not cause a busy loop. */
     static void backOff() {
         try {
-            Thread.sleep(REST_MS);
+            AFTER_FAILURE.start().sleep();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -1,5 +1,6 @@
 package dev.stardust.vm.network;
 
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -16,7 +17,7 @@ import org.slf4j.LoggerFactory;
  */
 final class NatRulesMonitor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NatRulesMonitor.class);
-    private static final long AGAIN_MS = 5_000;
+    private static final RetryPolicy RESTART = RetryPolicy.everyMs(5_000);
 
     private final String line;
     private final Runnable gone;
@@ -79,7 +80,7 @@ final class NatRulesMonitor implements AutoCloseable {
     /** Waits before restarting the monitor. Returns false once closed. */
     private boolean rest() {
         try {
-            return !closed.await(AGAIN_MS, TimeUnit.MILLISECONDS);
+            return !closed.await(RESTART.delayMs(), TimeUnit.MILLISECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return false;

@@ -1,5 +1,6 @@
 package dev.stardust.vm.network;
 
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -9,8 +10,7 @@ import java.util.Optional;
 
 /** Finds and stops helper processes through their pid files, also after the node has restarted. */
 public final class PidFile {
-    private static final long STOP_DEADLINE_NS = 5_000_000_000L;
-    private static final long POLL_MS = 5;
+    private static final RetryPolicy STOP_WAIT = RetryPolicy.FAST.withinSeconds(5);
 
     private PidFile() {}
 
@@ -37,14 +37,10 @@ public final class PidFile {
     /** Terminates a process and waits for it to release its resources. Kills it after five seconds. */
     public static void end(ProcessHandle process) {
         process.destroy();
-        long start = System.nanoTime();
-        while (holdsResources(process) && System.nanoTime() - start < STOP_DEADLINE_NS) {
-            try {
-                Thread.sleep(POLL_MS);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                break;
-            }
+        try {
+            STOP_WAIT.awaitInterruptibly(() -> !holdsResources(process));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
         }
         if (process.isAlive()) {
             process.destroyForcibly();

@@ -1,18 +1,20 @@
 package dev.stardust.vm.network;
 
 import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -29,7 +31,7 @@ public final class PortRelays {
     private static final Logger LOG = LoggerFactory.getLogger(PortRelays.class);
     private static final String KIND = "port-relays";
     private static final int VERSION = 1;
-    private static final long BIND_RETRY_NS = 20_000;
+    private static final RetryPolicy BINDING = RetryPolicy.every(Duration.ofNanos(20_000));
 
     private final Path file;
     private final Map<String, PortGate> gates = new ConcurrentHashMap<>();
@@ -87,18 +89,17 @@ public final class PortRelays {
     public void listen(Port port, BooleanSupplier releasing) throws IOException {
         InetSocketAddress at =
                 new InetSocketAddress(port.address(), port.published().hostPort());
-        while (!relays.containsKey(port)) {
+        for (Retry retry = BINDING.start(); !relays.containsKey(port); ) {
             boolean last = !releasing.getAsBoolean();
             try {
                 relays.put(port, Relay.open(port.published(), at, () -> target(port), gate(port.vm())));
             } catch (BindException e) {
-                if (last) {
+                if (last || !retry.pause()) {
                     throw new IOException(
                             "port " + at.getPort() + " of this host cannot be opened on " + port.address() + " ("
                                     + e.getMessage() + "): stop the program that uses it",
                             e);
                 }
-                LockSupport.parkNanos(BIND_RETRY_NS);
             }
         }
     }

@@ -3,6 +3,7 @@ package dev.stardust.vm.persistence;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.catalog.MemoryEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.persistence.save.BootState;
@@ -23,7 +24,6 @@ import java.util.concurrent.atomic.AtomicReference;
  * until it succeeds or is closed. Thread-safe.
  */
 final class SaveRecorder {
-    private static final long RETRY_MS = 1_000;
 
     final RemoteMachine machine;
 
@@ -105,7 +105,8 @@ final class SaveRecorder {
             }
             record();
         } catch (IOException | RuntimeException e) {
-            CompletableFuture.delayedExecutor(RETRY_MS, TimeUnit.MILLISECONDS).execute(this::schedule);
+            CompletableFuture.delayedExecutor(RetryPolicy.STEADY.delayMs(), TimeUnit.MILLISECONDS)
+                    .execute(this::schedule);
         }
     }
 

@@ -1,9 +1,8 @@
 package dev.stardust.vm.qemu;
 
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.machine.MachineSpec;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.slf4j.Logger;
@@ -20,7 +19,6 @@ final class KernelHandover {
     /** Loading normally takes under a second. This limit is below every worker request timeout. */
     private static final long LONGEST_S = 10;
 
-    private static final long POLL_MS = 5;
     private static final long COMMAND_MS = 10_000;
 
     private static final Pattern EIP = Pattern.compile("\\bEIP=(\\p{XDigit}{8})\\b");
@@ -35,17 +33,14 @@ final class KernelHandover {
         if (machine.boot() == null || machine.boot().protocol() == BootSpec.Protocol.BIOS) {
             return;
         }
-        long endNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(LONGEST_S);
-        while (isFirmware(monitor.executeHmp("info registers", COMMAND_MS), machine.memoryMib())) {
-            if (System.nanoTime() - endNs > 0) {
-                LOG.warn(
-                        "VM {} appears to be still in its firmware after {} s: if it hangs after a migration or"
-                                + " restore, restart it",
-                        machine.name(),
-                        LONGEST_S);
-                return;
-            }
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(POLL_MS));
+        if (!RetryPolicy.FAST
+                .withinSeconds(LONGEST_S)
+                .await(() -> !isFirmware(monitor.executeHmp("info registers", COMMAND_MS), machine.memoryMib()))) {
+            LOG.warn(
+                    "VM {} appears to be still in its firmware after {} s: if it hangs after a migration or"
+                            + " restore, restart it",
+                    machine.name(),
+                    LONGEST_S);
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.vm.qemu;
 
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.hypervisor.virtio.blk.SpaceWatch;
@@ -17,14 +18,13 @@ import java.util.concurrent.TimeUnit;
  * <p>Containers use it too. Internal: not part of the supported API.
  */
 public final class RetryingDisks {
-    private static final long RETRY_NS = TimeUnit.SECONDS.toNanos(1);
 
     private final SpaceWatch watch;
     private final long retryNs;
     private boolean retrying = true;
 
     public RetryingDisks(SpaceWatch watch) {
-        this(watch, RETRY_NS);
+        this(watch, RetryPolicy.STEADY.delay().toNanos());
     }
 
     RetryingDisks(SpaceWatch watch, long retryNs) {

@@ -6,6 +6,7 @@ import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.chunk.volume.OverlayFiles;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.disk.DiskOps;
 import dev.stardust.vm.start.HostDisks;
@@ -24,8 +25,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -38,9 +37,7 @@ final class FrozenDisks {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
     /** A stopped machine releases its disks after a short delay. */
-    private static final long RELEASE_TIMEOUT_NS = TimeUnit.SECONDS.toNanos(10);
-
-    private static final long POLL_NS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final RetryPolicy RELEASE_WAIT = RetryPolicy.POLL.withinSeconds(10);
 
     private final HostDisks disks;
 
@@ -79,18 +76,12 @@ final class FrozenDisks {
             return 0;
         }
 
-        long endNs = System.nanoTime() + RELEASE_TIMEOUT_NS;
-        while (true) {
+        return RELEASE_WAIT.call(IOException.class::isInstance, () -> {
             try (MachineDisk all =
                     MachineDisk.open(layers, MachineDisk.Ground.of(chunks.tier()), MachineDisk.Use.WRITE)) {
                 return all.freeze();
-            } catch (IOException e) {
-                if (System.nanoTime() > endNs) {
-                    throw e;
-                }
-                LockSupport.parkNanos(POLL_NS);
             }
-        }
+        });
     }
 
     /** Hard-links the files below a layer into another directory. */

@@ -1,8 +1,9 @@
 package dev.stardust.vm.snapshot;
 
-import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
@@ -19,7 +20,6 @@ import java.util.concurrent.Executor;
  * Waits until a guest is ready for its snapshot: until it prints a given line, or until its hooks report it as ready.
  */
 final class SnapshotTrigger {
-    private static final Duration POLL = Duration.ofMillis(100);
     private static final Duration WAIT = Duration.ofMinutes(2);
 
     private final SnapshotHost host;
@@ -38,11 +38,11 @@ final class SnapshotTrigger {
                         machine,
                         hooks.line(),
                         hooks.ready().toCompletableFuture(),
-                        System.nanoTime() + WAIT.toNanos());
+                        RetryPolicy.POLL.within(WAIT).start());
     }
 
     private CompletionStage<Void> awaitLine(
-            String vm, RemoteMachine machine, String line, CompletableFuture<?> ready, long endNs) {
+            String vm, RemoteMachine machine, String line, CompletableFuture<?> ready, Retry retry) {
         return machine.status()
                 .thenApplyAsync(
                         status -> {
@@ -53,19 +53,19 @@ final class SnapshotTrigger {
                                                 + "). Give it a command that keeps running");
                             }
                             boolean isReady = ready.isDone() && !ready.isCompletedExceptionally();
-                            if (!isReady && System.nanoTime() > endNs) {
-                                throw new ClusterException(
-                                        ErrorCode.TIMEOUT,
-                                        "VM " + vm + " did not print the line '" + line + "' within " + WAIT.toSeconds()
-                                                + " s. Check 'stardust logs " + vm
-                                                + "', or wait for a different line with --save-when");
-                            }
+
                             return isReady || printed(vm, line);
                         },
                         blocking)
                 .thenCompose(seen -> seen
                         ? CompletableFuture.completedFuture(null)
-                        : Hosts.later(POLL, () -> awaitLine(vm, machine, line, ready, endNs)));
+                        : retry.later(() -> awaitLine(vm, machine, line, ready, retry), () -> {
+                            throw new ClusterException(
+                                    ErrorCode.TIMEOUT,
+                                    "VM " + vm + " did not print the line '" + line + "' within " + WAIT.toSeconds()
+                                            + " s. Check 'stardust logs " + vm
+                                            + "', or wait for a different line with --save-when");
+                        }));
     }
 
     private boolean printed(String vm, String wanted) {

@@ -2,6 +2,8 @@ package dev.stardust.vm.start;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.libc.HostFacts;
 import dev.stardust.vm.catalog.SavedState;
 import dev.stardust.vm.catalog.StartSource;
@@ -28,8 +30,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -47,8 +47,10 @@ import org.slf4j.LoggerFactory;
 public final class WorkerMove {
     private static final Logger LOG = LoggerFactory.getLogger(WorkerMove.class);
     private static final Duration TIMEOUT = Duration.ofMinutes(10);
-    private static final int ATTEMPTS = 6;
-    private static final long RETRY_NS = TimeUnit.SECONDS.toNanos(1);
+    private static final RetryPolicy RESTORE = RetryPolicy.everyMs(0)
+            .increasing(Duration.ofSeconds(1), Duration.ofSeconds(4))
+            .attempts(6);
+    private static final RetryPolicy RESUME = RetryPolicy.STEADY.attempts(6);
 
     private final Path data;
     private final Workers workers;
@@ -196,10 +198,10 @@ public final class WorkerMove {
 
         /** The journal is the only copy of the guest, so a failure is retried in other workers. */
         void restore(boolean prepared) throws IOException {
-            for (int attempt = 1; ; attempt++) {
+            for (Retry retry = RESTORE.start(); ; ) {
                 try {
                     machines.destroyCurrent();
-                    if (!prepared || attempt > 1) {
+                    if (!prepared || retry.failures() > 0) {
                         prepare();
                     }
                     load();
@@ -208,12 +210,11 @@ public final class WorkerMove {
                     if (machines.isInterrupted()) {
                         throw e;
                     }
-                    if (attempt == ATTEMPTS) {
+                    LOG.warn("cannot continue VM {} in a new worker: {}", vm.name(), Causes.text(e));
+                    if (!retry.pause()) {
                         machines.abandon("it could not continue in a new worker process: " + Causes.text(e));
                         throw e;
                     }
-                    LOG.warn("cannot continue VM {} in a new worker, retrying: {}", vm.name(), Causes.text(e));
-                    LockSupport.parkNanos((attempt - 1) * RETRY_NS);
                 }
             }
         }
@@ -276,7 +277,7 @@ public final class WorkerMove {
 
         /** A machine that has stopped reports that itself. */
         private void resume(RemoteMachine machine) {
-            for (int attempt = 1; attempt <= ATTEMPTS; attempt++) {
+            for (Retry retry = RESUME.start(); ; ) {
                 try {
                     ask(machine, MoveOps.RESUME, Map.of());
                     return;
@@ -287,10 +288,10 @@ public final class WorkerMove {
                     LOG.warn("cannot resume VM {} after a move between workers: {}", vm.name(), Causes.text(e));
                     if (!(Causes.of(e) instanceof WorkerException cause)
                             || cause.code() != WorkerException.Code.LOST
-                            || !Files.exists(machine.workerFolder())) {
+                            || !Files.exists(machine.workerFolder())
+                            || !retry.pause()) {
                         return;
                     }
-                    LockSupport.parkNanos(RETRY_NS);
                 }
             }
         }

@@ -17,6 +17,7 @@ import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.ManifestVolume;
 import dev.stardust.chunk.volume.OverlayFiles;
 import dev.stardust.chunk.volume.SharedMaps;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.VolumeMount;
@@ -32,8 +33,6 @@ import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -68,9 +67,7 @@ public final class HostVolumes {
     private static final ChunkId ZEROS = ChunkId.ZERO;
 
     /** A stopped machine releases its disks after a short delay. */
-    private static final long FREE_WITHIN_NS = TimeUnit.SECONDS.toNanos(10);
-
-    private static final long FREE_POLL_NS = TimeUnit.MILLISECONDS.toNanos(50);
+    private static final RetryPolicy RELEASE_WAIT = RetryPolicy.everyMs(50).withinSeconds(10);
 
     private final Path folder;
     private final ChunkStore store;
@@ -399,12 +396,8 @@ public final class HostVolumes {
      * Waits until stopped machines have released their locks. The kernel holds the locks, so none outlives its process.
      */
     private static void awaitFree(VolumeMount volume, Path delta) throws IOException {
-        long end = System.nanoTime() + FREE_WITHIN_NS;
-        while (!isFree(delta, volume.readOnly())) {
-            if (System.nanoTime() > end) {
-                throw new IOException("volume " + volume.name() + " is in use by another VM on this host");
-            }
-            LockSupport.parkNanos(FREE_POLL_NS);
+        if (!RELEASE_WAIT.await(() -> isFree(delta, volume.readOnly()))) {
+            throw new IOException("volume " + volume.name() + " is in use by another VM on this host");
         }
     }
 

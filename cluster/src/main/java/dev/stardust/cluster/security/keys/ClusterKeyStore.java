@@ -3,10 +3,12 @@ package dev.stardust.cluster.security.keys;
 import dev.stardust.cluster.membership.HostDirectory;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Registry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.security.KeyWrapper;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -25,8 +27,6 @@ import java.util.function.Supplier;
 public final class ClusterKeyStore implements KeyWrapper, AutoCloseable {
     /** The limit of each wait for other hosts. */
     private static final long WAIT_MS = 3_000;
-
-    private static final long POLL_MS = 10;
 
     private final Registry registry;
     private final String self;
@@ -160,11 +160,8 @@ public final class ClusterKeyStore implements KeyWrapper, AutoCloseable {
     }
 
     private static void awaitBriefly(BooleanSupplier condition) throws InterruptedIOException {
-        long endNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(WAIT_MS);
         try {
-            while (!condition.getAsBoolean() && System.nanoTime() - endNs < 0) {
-                Thread.sleep(POLL_MS);
-            }
+            RetryPolicy.FAST.within(Duration.ofMillis(WAIT_MS)).awaitInterruptibly(condition::getAsBoolean);
         } catch (InterruptedException e) {
             throw interrupted();
         }
