@@ -4,7 +4,6 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.libc.HostSystem;
-import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.driver.Capability;
@@ -15,25 +14,20 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The steps that pause one VM, put it to sleep or resume it. Methods block; {@link SleepHandler} runs one at a time. */
+/**
+ * The steps that pause one VM, put it to sleep or resume it. They act on its machine and its state, inside its {@link VmHook}s. Methods block; {@link SleepHandler} runs one at a time.
+ */
 record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, GuestWork guests, BaseSaver snapshots) {
     private static final Logger LOG = LoggerFactory.getLogger(SleepSequence.class);
 
-    /** After this time, a guest that hangs or still boots is treated like one without an agent. */
-    private static final int GUEST_TIMEOUT_S = 15;
-
     private static final long ACTOR_TIMEOUT_S = 120;
-    private static final long DRAIN_NS = TimeUnit.SECONDS.toNanos(5);
-    private static final long DRAIN_POLL_NS = TimeUnit.MILLISECONDS.toNanos(50);
 
     /** Returns why a VM can never sleep, or empty. */
     static Optional<String> obstacle(LocalVmHost host, ResolvedSpec vm) {
@@ -52,24 +46,23 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
             apply(new VmEvent.Paused(why.equals(SleepRequest.WAITING) ? vm.reason() : why));
             return;
         }
-        try {
-            suspendAgent();
-            // The record comes first, so that a restarted node never finds a paused guest that should run.
-            apply(new VmEvent.Paused(why));
-            Hibernation.pause(machine());
-        } catch (IOException | RuntimeException e) {
-            this.<VmReply>ask(reply -> new VmCommand.Apply(new VmEvent.Resumed(), reply));
-            guests.agents().resume(name);
-            throw e;
-        }
+        host.hooks().suspend(new VmHook.Suspension(vm, false, false, guests, snapshots), () -> {
+            try {
+                // The record comes first, so that a restarted node never finds a paused guest that should run.
+                apply(new VmEvent.Paused(why));
+                Hibernation.pause(machine());
+            } catch (IOException | RuntimeException e) {
+                this.<VmReply>ask(reply -> new VmCommand.Apply(new VmEvent.Resumed(), reply));
+                throw e;
+            }
+        });
     }
 
     void unpause() throws IOException {
-        if (require(VmState.PAUSED, VmState.RUNNING).state() == VmState.PAUSED) {
+        VmRecord vm = require(VmState.PAUSED, VmState.RUNNING);
+        if (vm.state() == VmState.PAUSED) {
             machine().resume().toCompletableFuture().join();
-            guests.agents().resume(name);
-            apply(new VmEvent.Resumed());
-            awaitClock(record());
+            host.hooks().resume(vm, guests, () -> apply(new VmEvent.Resumed()));
         }
     }
 
@@ -91,70 +84,30 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
             throw new IOException(obstacle.get());
         }
         RemoteMachine machine = machine();
-        boolean paused = vm.state() == VmState.PAUSED;
-        if (!paused) {
-            awaitGuest(vm);
-        }
-        try {
-            suspendAgent();
-            if (guests.hasClients(name)) {
-                throw conflict("an exec, attach or cp is in progress. Try again when it has finished");
+        VmHook.Suspension suspension = new VmHook.Suspension(vm, true, onlyIfIdle, guests, snapshots);
+        host.hooks().suspend(suspension, () -> {
+            try {
+                hibernation().begin(vm.spec(), machine);
+                host.hooks().sleep(suspension, () -> {
+                    hibernation().save(host.placed(vm, null), machine);
+                    apply(new VmEvent.FellAsleep(why));
+                });
+            } catch (IOException | RuntimeException e) {
+                cancel(vm, machine);
+                throw e;
             }
-            host.hibernation().begin(vm.spec(), machine);
-            if (!paused) {
-                flush();
-                if (!drain() && onlyIfIdle) {
-                    throw conflict("it has open connections");
-                }
-            }
-            if (vm.spec().extras().persistentMemory() != null) {
-                attempt(host.persistentMemories().orElseThrow().save(vm.spec()));
-            }
-            host.disks().holding(name, vm.spec().extras().volumes(), () -> {
-                host.hibernation().save(host.placed(vm, null), machine);
-                apply(new VmEvent.FellAsleep(why));
-            });
-        } catch (IOException | RuntimeException e) {
-            cancel(vm, machine, paused);
-            throw e;
-        }
-        host.persistentMemories().ifPresent(memories -> memories.suspend(name));
-        guests.agents().asleep(name);
-        host.hibernation().settle(vm.spec());
+        });
+        hibernation().settle(vm.spec());
     }
 
-    private void cancel(VmRecord vm, RemoteMachine machine, boolean paused) {
+    private void cancel(VmRecord vm, RemoteMachine machine) {
         try {
-            if (host.hibernation().image(name).exists() && record().state() != VmState.SLEEPING) {
-                host.hibernation().cancel(host.placed(vm, null), machine, paused);
+            if (hibernation().image(name).exists() && record().state() != VmState.SLEEPING) {
+                hibernation().cancel(host.placed(vm, null), machine, vm.state() == VmState.PAUSED);
             }
         } catch (IOException | RuntimeException e) {
             LOG.warn("cannot continue VM {} after it has failed to sleep: {}", name, Causes.text(e));
         }
-        if (!paused) {
-            guests.agents().resume(name);
-        }
-    }
-
-    /** Writes the guest's page cache to its disks, so that a kill or a failover of the sleeping VM loses no file. */
-    private void flush() {
-        attempt(guests.agents().connected(name).thenCompose(agent -> agent.freeze(GUEST_TIMEOUT_S)
-                .thenCombine(agent.thaw(), (frozen, thawed) -> true)));
-    }
-
-    /** Waits for the guest's connections to close. Returns false if some stay open. */
-    private boolean drain() {
-        long startNs = System.nanoTime();
-        while (host.hibernation().ports().gate(name).connections() > 0
-                || attempt(guests.agents().metrics(name))
-                        .filter(VmActivity::hasConnections)
-                        .isPresent()) {
-            if (System.nanoTime() - startNs > DRAIN_NS) {
-                return false;
-            }
-            LockSupport.parkNanos(DRAIN_POLL_NS);
-        }
-        return true;
     }
 
     private static boolean waitsForMemory(VmRecord vm) {
@@ -173,26 +126,22 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
         RemoteMachine machine;
         try {
             host.starter().admitWake(vm.spec()).toCompletableFuture().join();
-            host.replicas().ifPresent(replicas -> replicas.resume(vm.spec(), vm.epoch()));
-            machine = host.hibernation().wake(host.placed(vm, null), source -> host.start(vm, source));
+            machine = hibernation().wake(host.placed(vm, null), source -> host.start(vm, source));
         } catch (IOException | RuntimeException e) {
             throw notWoken(vm, e);
         }
-        guests.agents().resume(name);
         try {
-            this.<VmReply>ask(reply -> new VmCommand.Woke(machine, reply)).orThrow();
-            awaitClock(vm);
+            host.hooks().resume(vm, guests, () -> this.<VmReply>ask(reply -> new VmCommand.Woke(machine, reply))
+                    .orThrow());
         } finally {
-            host.hibernation().awake(name);
+            hibernation().awake(name);
         }
     }
 
     private IOException notWoken(VmRecord vm, Exception cause) {
         String why = Causes.text(cause) + ". " + wakeAdvice(cause);
-        host.persistentMemories().ifPresent(memories -> memories.suspend(name));
-        host.hibernation().ports().gate(name).reject();
-        guests.agents().vmStopped(name, "cannot wake VM " + name + ": " + why);
-        if (!host.hibernation().image(vm.name()).isValid()) {
+        host.hooks().wakeFailed(name, guests, why);
+        if (!hibernation().image(vm.name()).isValid()) {
             actor.tell(new VmCommand.Apply(
                     new VmEvent.StartFailed("it could not wake: " + Causes.text(cause)), reply -> {}));
         }
@@ -201,7 +150,7 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
 
     /** Suggests discarding the memory only if the memory itself may be the cause. */
     private String wakeAdvice(Exception cause) {
-        if (!host.hibernation().image(name).isValid()) {
+        if (!hibernation().image(name).isValid()) {
             return "Its saved memory is lost. Run 'stardust start " + name + "' to boot it from its disks";
         }
         return Causes.of(cause) instanceof StateRefusedException
@@ -209,37 +158,8 @@ record SleepSequence(String name, ActorRef<VmCommand> actor, LocalVmHost host, G
                 : "Its saved memory is kept. Run 'stardust wake " + name + "' when the cause is fixed";
     }
 
-    /** A guest that is saved before its main command has started could not serve the connection that wakes it. */
-    private void awaitGuest(VmRecord vm) {
-        if (vm.spec().linux() != null) {
-            attempt(agent(false).thenCompose(ready -> agent(true)));
-        }
-    }
-
-    /** The agent handles requests in order, and its first one sets the clock. */
-    private void awaitClock(VmRecord vm) {
-        if (vm.spec().linux() != null) {
-            attempt(agent(false).thenCompose(GuestAgent::ping));
-        }
-    }
-
-    private CompletionStage<GuestAgent> agent(boolean workload) {
-        return guests.agents().agent(name, workload, TimeUnit.SECONDS.toMillis(GUEST_TIMEOUT_S));
-    }
-
-    /** A snapshot would resume the guest. It needs the agent, whose first response can start one for a cached boot. */
-    private void suspendAgent() throws IOException {
-        ReconfigureHandler.awaitSnapshots(snapshots, name);
-        guests.agents().suspend(name).toCompletableFuture().join();
-        ReconfigureHandler.awaitSnapshots(snapshots, name);
-    }
-
-    private static <T> Optional<T> attempt(CompletionStage<T> step) {
-        return Optional.ofNullable(step.toCompletableFuture()
-                .copy()
-                .orTimeout(GUEST_TIMEOUT_S, TimeUnit.SECONDS)
-                .exceptionally(failure -> null)
-                .join());
+    private Hibernation hibernation() {
+        return host.services().hibernation;
     }
 
     private VmRecord suspendable() {

@@ -120,10 +120,8 @@ public interface VmHost {
         return CompletableFuture.completedStage(null);
     }
 
-    /** Makes the last save of the VM's persistent memory, if it has any. Returns the error if that fails. */
+    /** Lets the VM's features save their state before its machine is destroyed. Returns the error if that fails. */
     default CompletionStage<Optional<String>> saveMemory(String vm) {
-        return persistentMemories()
-                .map(service -> service.finish(vm))
-                .orElseGet(() -> CompletableFuture.completedStage(Optional.empty()));
+        return CompletableFuture.completedStage(Optional.empty());
     }
 }

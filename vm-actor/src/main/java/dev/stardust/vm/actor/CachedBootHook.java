@@ -1,0 +1,33 @@
+package dev.stardust.vm.actor;
+
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.start.BlockingTasks.Step;
+import dev.stardust.vm.start.BootKey;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+
+/** Cached boots, and the spare guests that are prepared from them. The key of a boot covers what earlier hooks configure. */
+record CachedBootHook(HostServices host) implements VmHook {
+    @Override
+    public VmRecord configure(VmRecord vm, ResolvedSpec replaced, boolean fresh) throws IOException {
+        return host.boots.begin(fresh ? BootKey.of(vm.spec(), host.hypervisors) : Optional.empty(), vm);
+    }
+
+    @Override
+    public void removeLeftovers(List<VmRecord> running) throws IOException {
+        host.spareLinks.load();
+    }
+
+    @Override
+    public void delete(String vm, Step next) throws IOException {
+        host.boots.gone(vm);
+        next.run();
+        host.spareLinks.remove(vm);
+    }
+
+    @Override
+    public void deleted(String vm) {
+        host.starter.vmRemoved(vm);
+    }
+}

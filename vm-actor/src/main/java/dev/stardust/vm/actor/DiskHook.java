@@ -1,0 +1,41 @@
+package dev.stardust.vm.actor;
+
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.snapshot.Snapshotter;
+import dev.stardust.vm.start.BlockingTasks.Step;
+import dev.stardust.vm.start.HostDisks;
+import java.io.IOException;
+import java.util.List;
+
+/** The disks that belong to a VM, and the loading of their chunks. */
+record DiskHook(HostServices host) implements VmHook {
+    @Override
+    public VmRecord configure(VmRecord vm, ResolvedSpec replaced, boolean fresh) throws IOException {
+        host.disks.holding(
+                vm.name(),
+                List.of(),
+                () -> HostDisks.discardDetached(host.records::spec, vm.spec(), host.directory(vm.name())));
+        host.disks.prefetch(vm.spec());
+        return vm;
+    }
+
+    @Override
+    public VmRecord recover(VmRecord vm, boolean running) throws IOException {
+        if (running) {
+            // The node may have died during a snapshot.
+            host.workers.machine(vm.name()).ifPresent(machine -> Snapshotter.releaseExport(machine));
+            host.disks.resume(vm.spec(), host.directory(vm.name()));
+        }
+        return vm;
+    }
+
+    @Override
+    public void delete(String vm, Step next) throws IOException {
+        host.disks.holding(vm, List.of(), next);
+    }
+
+    @Override
+    public void deleted(String vm) {
+        host.disks.release(vm, host.directory(vm));
+    }
+}

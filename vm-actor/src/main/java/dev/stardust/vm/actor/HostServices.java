@@ -1,0 +1,213 @@
+package dev.stardust.vm.actor;
+
+import dev.stardust.chunk.ring.RingTier;
+import dev.stardust.chunk.volume.DiskLayers;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.hotplug.ChangeJournal;
+import dev.stardust.vm.hotplug.HotplugHost;
+import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.network.HostNetwork;
+import dev.stardust.vm.persistence.PersistentMemories;
+import dev.stardust.vm.sleep.Hibernation;
+import dev.stardust.vm.sleep.SleepImage;
+import dev.stardust.vm.sleep.SleepPorts;
+import dev.stardust.vm.start.BlockingTasks;
+import dev.stardust.vm.start.DiskGrowth;
+import dev.stardust.vm.start.HostDisks;
+import dev.stardust.vm.start.HypervisorChoice;
+import dev.stardust.vm.start.HypervisorHistory;
+import dev.stardust.vm.start.LazyMemoryLoader;
+import dev.stardust.vm.start.MachineRequests;
+import dev.stardust.vm.start.MachineStarter;
+import dev.stardust.vm.start.PlacedVm;
+import dev.stardust.vm.start.SavedMemories;
+import dev.stardust.vm.start.SpareLinks;
+import dev.stardust.vm.start.VmNetworks;
+import dev.stardust.vm.start.WorkerMove;
+import dev.stardust.vm.volume.VolumeReplicator;
+import dev.stardust.vm.worker.FileTree;
+import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.worker.Workers;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+
+/** The services that the VMs of one host share, and the list of {@link VmHook}s that use them. Thread-safe. */
+final class HostServices implements MachineStarter.Host {
+    /** The order matters: a VM's features are set up from the top, and released from the bottom. */
+    final VmHooks hooks = new VmHooks(List.of(
+            new AgentHook(),
+            new HardwareHook(this),
+            new SleepHook(this),
+            new NetworkHook(this),
+            new DriverHook(this),
+            new CachedBootHook(this),
+            new SavedMemoryHook(this),
+            new DiskHook(this),
+            new VolumeHook(this),
+            new LayerHook(this),
+            new PersistentMemoryHook(this)));
+
+    final Path data;
+    final VmRecords records;
+    final BlockingTasks blocking;
+    final Workers workers;
+    final HypervisorHistory history;
+    final HypervisorChoice hypervisors;
+    final HostDisks disks;
+    final VmNetworks networks;
+    final SavedMemories memories;
+    final SavedBoots boots;
+    final SpareLinks spareLinks;
+    final WorkerMove moves;
+    final MachineRequests requests;
+    final Hibernation hibernation;
+    final MachineStarter starter;
+
+    volatile Care care = Care.NONE;
+    volatile Optional<PersistentMemories> persistent = Optional.empty();
+    volatile Optional<VolumeReplicator> replicas = Optional.empty();
+
+    /** @param lazy null if saved memory is always fetched completely */
+    HostServices(
+            Path data,
+            RingTier chunks,
+            VmDisks vmDisks,
+            LazyMemories lazy,
+            Workers workers,
+            HostNetwork network,
+            Hypervisors found,
+            SavedBoots boots,
+            Executor executor) {
+        this.data = data;
+        this.workers = workers;
+        this.boots = boots;
+        records = new VmRecords(DataLayout.records(data));
+        blocking = new BlockingTasks(executor);
+        history = new HypervisorHistory(data, found.choice());
+        hypervisors = history.choice();
+        disks = vmDisks.disks();
+        networks = new VmNetworks(network);
+        memories = new SavedMemories(
+                DataLayout.bases(data), chunks, lazy == null ? LazyMemoryLoader.none(chunks) : lazy.loader());
+        spareLinks = new SpareLinks(DataLayout.vms(data));
+        moves = new WorkerMove(data, workers, memories, network, () -> persistent.orElseThrow());
+        requests = new MachineRequests(data, chunks, memories, disks, networks, hypervisors, workers);
+        hibernation = new Hibernation(data, new SleepPorts(network, hypervisors), memories, requests, moves);
+        starter = new MachineStarter(
+                this, requests, memories, disks, hypervisors, boots.cache(), workers, spareLinks, blocking);
+    }
+
+    void lookedAfterBy(Care rules, Replicas copies) {
+        care = rules;
+        disks.volumes().identifyBy(rules::volumes);
+        requests.mergePagesIf(rules::mergesPages);
+        replicas = Optional.of(copies.replicator());
+    }
+
+    Path directory(String vm) {
+        return disks.directories().of(vm);
+    }
+
+    PlacedVm placed(VmRecord vm, Function<RemoteMachine, CompletionStage<?>> fillMemory) {
+        return new PlacedVm(vm.name(), vm.epoch(), vm.spec(), () -> care.permit(vm), fillMemory);
+    }
+
+    @Override
+    public PlacedVm placeSpare(ResolvedSpec spare) {
+        return placed(VmRecord.of(spare.name(), spare, 0, VmState.STARTING, ""), null);
+    }
+
+    @Override
+    public CompletionStage<Void> delete(String vm) {
+        return blocking.run(() -> deleteNow(vm));
+    }
+
+    void deleteNow(String vm) throws IOException {
+        deleteFiles(vm);
+        hooks.deleted(vm);
+    }
+
+    void deleteFiles(String vm) throws IOException {
+        hooks.delete(vm, () -> {
+            records.delete(vm);
+            FileTree.delete(directory(vm));
+        });
+    }
+
+    /** Returns the specs of the VMs that hold their published ports. */
+    List<ResolvedSpec> runningVms() throws IOException {
+        return records.all().values().stream()
+                .filter(vm -> vm.state() == VmState.RUNNING || vm.state().isSuspended())
+                .map(VmRecord::spec)
+                .toList();
+    }
+
+    HotplugHost hotplug() {
+        ChangeJournal journal = new ChangeJournal(DataLayout.records(data));
+        return new HotplugHost(
+                requests,
+                disks,
+                new DiskGrowth(disks),
+                networks,
+                moves,
+                hypervisors,
+                journal,
+                replicas,
+                this::runningVms);
+    }
+
+    /** Returns whether the VM's guest is on disk, whatever its record says and even if a worker still has its machine. */
+    boolean isAsleep(String vm) {
+        return hibernation.image(vm).isValid();
+    }
+
+    /** Keeps the guests that a restarted node finds on the hypervisors that started them. */
+    void inheritHypervisors(Set<String> running) throws IOException {
+        Set<String> guests = new TreeSet<>(running);
+        guests.addAll(SleepImage.sleeping(data));
+        history.load(guests);
+    }
+
+    // The members of VmHost that ask for one feature by name.
+
+    ResolvedSpec networked(ResolvedSpec vm) {
+        return networks.withAddresses(vm);
+    }
+
+    GuestNetwork network(String vm) {
+        return new GuestNetwork(networks.of(vm));
+    }
+
+    long networkMemory(String vm) {
+        return networks.memory(vm);
+    }
+
+    void tearDown(String vm, boolean itsNetworks, boolean itsDisks) throws IOException {
+        if (itsNetworks) {
+            networks.detach(vm);
+        }
+        if (itsDisks) {
+            disks.holding(vm, List.of(), () -> DiskLayers.clear(directory(vm)));
+        }
+    }
+
+    void deleteVolume(String volume) throws IOException {
+        disks.volumes().delete(volume);
+    }
+
+    void discardSleep(String vm) throws IOException {
+        hibernation.discard(vm);
+    }
+
+    void close() {
+        starter.close();
+        requests.windows().close();
+    }
+}

@@ -1,0 +1,59 @@
+package dev.stardust.vm.actor;
+
+import dev.stardust.vm.catalog.SavedState;
+import dev.stardust.vm.start.BlockingTasks.Step;
+import dev.stardust.vm.start.SavedMemories;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The saved memory that a VM resumes from, which may still be loading while the VM runs. */
+record SavedMemoryHook(HostServices host) implements VmHook {
+    private static final Logger LOG = LoggerFactory.getLogger(SavedMemoryHook.class);
+
+    private static Set<String> usedBy(Stream<VmRecord> vms) {
+        return vms.flatMap(vm -> SavedState.of(vm.spec()).stream())
+                .map(SavedState::memory)
+                .collect(Collectors.toSet());
+    }
+
+    @Override
+    public void removeLeftovers(List<VmRecord> running) {
+        try {
+            host.memories.removeLeftovers(usedBy(running.stream()));
+        } catch (IOException e) {
+            LOG.warn("cannot delete an unused memory file: {}", e.toString());
+        }
+    }
+
+    @Override
+    public VmRecord recover(VmRecord vm, boolean running) throws IOException {
+        Optional<SavedState> saved = SavedState.of(vm.spec());
+        if (running && saved.isPresent()) {
+            host.memories.resume(saved.get(), host.directory(vm.name()));
+        }
+        return vm;
+    }
+
+    @Override
+    public void release(VmRecord vm, Step next) throws IOException {
+        next.run();
+        if (SavedMemories.isLazy(host.directory(vm.name()))
+                && vm.state() != VmState.STARTING
+                && host.workers.machine(vm.name()).isEmpty()) {
+            host.memories.release(host.directory(vm.name()));
+        }
+    }
+
+    @Override
+    public void delete(String vm, Step next) throws IOException {
+        host.memories.release(host.directory(vm));
+        next.run();
+        host.memories.evict(() -> usedBy(host.records.all().values().stream()));
+    }
+}

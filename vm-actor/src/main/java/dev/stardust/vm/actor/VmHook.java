@@ -1,0 +1,136 @@
+package dev.stardust.vm.actor;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.start.BlockingTasks.Step;
+import dev.stardust.vm.worker.RemoteMachine;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+
+/**
+ * What happens to one feature of a VM, such as its disks or its networks, when the VM is prepared, suspended, moved,
+ * recovered and released. A hook overrides only the methods that concern its feature. {@link HostServices#hooks} is the
+ * list, and {@link VmHooks} runs it.
+ *
+ * <p>A method that takes {@code next} wraps the remaining hooks and the operation itself: it calls {@code next} once, and
+ * undoes its own work if that fails. Methods may block unless they return a stage.
+ */
+interface VmHook {
+    /** The start of one machine. See {@link PlacedVm} for {@code fillMemory}. */
+    record Start(VmRecord vm, StartSource source, Function<RemoteMachine, CompletionStage<?>> fillMemory) {}
+
+    /** A pause or, if {@code sleeps}, a sleep. With {@code onlyIfIdle}, an open connection cancels the sleep. */
+    record Suspension(VmRecord vm, boolean sleeps, boolean onlyIfIdle, GuestWork guests, BaseSaver snapshots) {}
+
+    /** One end of a migration: the host {@code self}. */
+    record Move(VmRecord vm, String self, Catalog catalog) {}
+
+    // Prepare: in the order of the list.
+
+    /**
+     * Returns the record that a boot or a restore uses.
+     *
+     * @param replaced the VM's former spec if this start changes it, otherwise null
+     * @param fresh whether the VM's disks have never been written to
+     */
+    default VmRecord configure(VmRecord vm, ResolvedSpec replaced, boolean fresh) throws IOException {
+        return vm;
+    }
+
+    /** Wraps the start of a machine: a boot, a restore, a wake or an incoming migration. */
+    default CompletionStage<RemoteMachine> start(Start start, Function<Start, CompletionStage<RemoteMachine>> next) {
+        return next.apply(start);
+    }
+
+    /** Returns a warning for the user of a running VM, or an empty string. The last hook with a warning wins. Does not block. */
+    default String warning(String vm) {
+        return "";
+    }
+
+    // Suspend: in the order of the list.
+
+    /** Wraps a pause, or a whole sleep. */
+    default void suspend(Suspension suspension, Step next) throws IOException {
+        next.run();
+    }
+
+    /** Wraps the step of a sleep that saves the machine. New connections already wait. */
+    default void sleep(Suspension suspension, Step next) throws IOException {
+        next.run();
+    }
+
+    /** Wraps the step that reports a VM as running, once its guest executes again after a pause or a sleep. */
+    default void resume(VmRecord vm, GuestWork guests, Step next) throws IOException {
+        next.run();
+    }
+
+    /** Undoes a wake that has failed, in reverse order. */
+    default void wakeFailed(String vm, GuestWork guests, String why) {}
+
+    // Move: in the order of the list.
+
+    /** Adds the fields that the target of a migration needs to the offer. */
+    default CompletionStage<?> outgoing(ResolvedSpec vm, ObjectNode offer) {
+        return CompletableFuture.completedStage(null);
+    }
+
+    /** Accepts the offer on the target, before its machine starts. */
+    default CompletionStage<?> incoming(Move move, String offer) {
+        return CompletableFuture.completedStage(null);
+    }
+
+    /** Ends a migration on either host. If the VM does not stay, its files are deleted next. */
+    default CompletionStage<?> moved(Move move, boolean stays) {
+        return CompletableFuture.completedStage(null);
+    }
+
+    // Recover after a node restart: in the order of the list. A hook that fails for one VM does not stop the others.
+
+    /** Deletes the files that the previous node process has left, apart from those of the running VMs. */
+    default void removeLeftovers(List<VmRecord> running) throws IOException {}
+
+    /**
+     * Takes over a VM, and returns its record as it should be.
+     *
+     * @param running whether its guest kept running while the node was down
+     */
+    default VmRecord recover(VmRecord vm, boolean running) throws IOException {
+        return vm;
+    }
+
+    /**
+     * Completes or cancels an interrupted operation, once the cluster state is known.
+     *
+     * @param assigned whether the VM still belongs on this host
+     */
+    default void recoverOperation(VmRecord vm, boolean assigned) throws IOException {}
+
+    // Release: in reverse order.
+
+    /** Runs before the machine of a stopping VM is destroyed. Returns a problem for the user, and never fails. */
+    default CompletionStage<Optional<String>> stop(String vm) {
+        return CompletableFuture.completedStage(Optional.empty());
+    }
+
+    /** Wraps each saving of a VM's record, and releases what the VM does not need in its new state. */
+    default void release(VmRecord vm, Step next) throws IOException {
+        next.run();
+    }
+
+    /** Returns to the content in the spec, after a restore or a reset. The VM has no machine. */
+    default void reset(ResolvedSpec vm) throws IOException {}
+
+    /** Wraps the deletion of a VM's record and directory, also if an earlier node process has begun it. */
+    default void delete(String vm, Step next) throws IOException {
+        next.run();
+    }
+
+    /** Frees what this node process has set up for a VM whose files are deleted. */
+    default void deleted(String vm) throws IOException {}
+}
