@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import dev.stardust.cluster.background.ShutdownHook;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import org.slf4j.Logger;
@@ -10,11 +11,7 @@ public final class Teardown implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Teardown.class);
 
     private final Deque<AutoCloseable> steps = new ArrayDeque<>();
-    private final Thread hook = new Thread(this::run, "teardown");
-
-    public Teardown() {
-        Runtime.getRuntime().addShutdownHook(hook);
-    }
+    private final ShutdownHook hook = ShutdownHook.add("teardown", this::run);
 
     /** Registers a cleanup step and returns it. If the setup can fail half-way, register its cleanup first. */
     public <T extends AutoCloseable> T add(T step) {
@@ -45,10 +42,6 @@ public final class Teardown implements AutoCloseable {
     @Override
     public void close() {
         run();
-        try {
-            Runtime.getRuntime().removeShutdownHook(hook);
-        } catch (IllegalStateException e) {
-            LOG.debug("cannot remove the cleanup hook because the JVM is shutting down; cleanup is already done");
-        }
+        hook.remove();
     }
 }

@@ -1,5 +1,7 @@
 package dev.stardust.chaos.check;
 
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;
@@ -24,7 +26,7 @@ public final class GuestWatch implements AutoCloseable {
 
     private final LocalCluster cluster;
     private final String vm;
-    private final Thread thread;
+    private final Lane lane;
     private final Heartbeats heartbeats = new Heartbeats();
     private final Map<String, SerialTail> tails = new LinkedHashMap<>();
     private final Map<String, Long> written = new TreeMap<>();
@@ -44,9 +46,8 @@ public final class GuestWatch implements AutoCloseable {
             tails.put(
                     member.name(), new SerialTail(member.serialLog(vm), line -> heartbeats.line(member.name(), line)));
         }
-        thread = new Thread(this::watch, "watch-" + vm);
-        thread.setDaemon(true);
-        thread.start();
+        lane = Background.shared().lane("watch-" + vm);
+        lane.execute(this::watch);
     }
 
     private void watch() {
@@ -152,11 +153,7 @@ public final class GuestWatch implements AutoCloseable {
             poll();
             tails.values().forEach(t -> t.unfinished().forEach(heartbeats::unfinished));
         }
-        try {
-            thread.join();
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        lane.shutdownAndWait(Long.MAX_VALUE);
     }
 
     @Override

@@ -6,7 +6,8 @@ import dev.stardust.chaos.net.Network;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.demo.LocalCluster;
@@ -21,7 +22,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.Callable;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import picocli.CommandLine.Command;
@@ -126,9 +126,9 @@ public final class ChaosCommand implements Callable<Integer> {
         nodes.form(ChaosCluster.LIMIT_MS);
         List<String> vms = deploy(nodes);
         HeartbeatMonitor pulse = new HeartbeatMonitor(nodes.members(), vms);
-        ScheduledExecutorService watch = Daemons.one("pulse");
+        Lane watch = Background.shared().lane("pulse");
         teardown.add(watch::shutdownNow);
-        Daemons.every(watch, ChaosCluster.POLL_MS, "the heartbeat monitor", pulse::sample);
+        watch.every(ChaosCluster.POLL_MS, "the heartbeat monitor", pulse::sample);
         return new ChaosCluster(nodes, places, shims, vms, pulse, random);
     }
 

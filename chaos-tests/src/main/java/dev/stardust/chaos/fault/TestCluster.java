@@ -1,6 +1,7 @@
 package dev.stardust.chaos.fault;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.background.ShutdownHook;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.demo.GuestLog;
@@ -36,8 +37,7 @@ public final class TestCluster implements AutoCloseable {
     public static TestCluster start(Path folder, int size, long seed) throws IOException {
         LocalCluster nodes = new LocalCluster(folder);
         TestCluster cluster = new TestCluster(nodes);
-        Thread cleaner = new Thread(nodes::close, "end-cluster");
-        Runtime.getRuntime().addShutdownHook(cleaner);
+        ShutdownHook.add("end-cluster", nodes::close);
         try {
             int portBase = LocalCluster.freePortBase(size);
             for (int n = 1; n <= size; n++) {

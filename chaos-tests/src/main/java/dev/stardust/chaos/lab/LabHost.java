@@ -2,6 +2,7 @@ package dev.stardust.chaos.lab;
 
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.ToolException;
+import dev.stardust.cluster.background.Background;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -111,9 +112,7 @@ public final class LabHost implements AutoCloseable {
                 .start();
         LabHost lab = new LabHost(shared, qemu);
         try {
-            Thread reader = new Thread(lab::readReplies, "lab-replies");
-            reader.setDaemon(true);
-            reader.start();
+            Background.shared().run("lab-replies", lab::readReplies);
             lab.awaitReply("boot", BOOT_LIMIT);
             // A relay, unlike a NAT rule, makes the client a local one. Nodes take host paths only from local clients.
             for (int port : ports) {

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.s3;
 
+import dev.stardust.cluster.background.Background;
 import java.io.BufferedInputStream;
 import java.io.EOFException;
 import java.io.IOException;
@@ -85,9 +86,7 @@ public final class FaultProxy implements AutoCloseable {
     }
 
     private static void spawn(Runnable task) {
-        Thread thread = new Thread(task, "fault-proxy");
-        thread.setDaemon(true);
-        thread.start();
+        Background.shared().run("fault-proxy", task);
     }
 
     private void accept() {

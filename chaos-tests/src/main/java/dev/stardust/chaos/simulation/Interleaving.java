@@ -1,6 +1,6 @@
 package dev.stardust.chaos.simulation;
 
-import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.background.Background;
 import java.util.Comparator;
 import java.util.List;
 import java.util.PriorityQueue;
@@ -31,17 +31,15 @@ final class Interleaving {
     void run(List<Runnable> processes) {
         for (Runnable process : processes) {
             Semaphore turn = schedule(0);
-            Daemons.named("simulated-process")
-                    .newThread(() -> {
-                        turn.acquireUninterruptibly();
-                        try {
-                            process.run();
-                        } catch (RuntimeException | Error e) {
-                            failure = e;
-                        }
-                        wakeNext();
-                    })
-                    .start();
+            Background.shared().run("simulated-process", () -> {
+                turn.acquireUninterruptibly();
+                try {
+                    process.run();
+                } catch (RuntimeException | Error e) {
+                    failure = e;
+                }
+                wakeNext();
+            });
         }
         sleep(Long.MAX_VALUE);
         if (failure != null) {

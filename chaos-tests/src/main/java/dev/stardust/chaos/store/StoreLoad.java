@@ -6,6 +6,7 @@ import dev.stardust.chunk.offline.ImageRecord;
 import dev.stardust.chunk.offline.LocalStore;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.FileOpener;
+import dev.stardust.cluster.background.Background;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -43,12 +44,8 @@ public final class StoreLoad {
         try (LocalStore store = open(folder, disk)) {
             StoreLoad workload = new StoreLoad(store, out);
             workload.report("open");
-            Thread collector = new Thread(workload::collectForEver, "collector");
-            collector.setDaemon(true);
-            collector.start();
-            Thread volumes = new Thread(workload::workOnVolumes, "volumes");
-            volumes.setDaemon(true);
-            volumes.start();
+            Background.shared().run("collector", workload::collectForEver);
+            Background.shared().run("volumes", workload::workOnVolumes);
             workload.work();
         }
     }

@@ -5,6 +5,7 @@ import dev.stardust.chunk.offline.LocalStore;
 import dev.stardust.chunk.offline.LocalVolumes;
 import dev.stardust.chunk.offline.VolumeStreams;
 import dev.stardust.chunk.volume.LayeredVolume;
+import dev.stardust.cluster.background.Background;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -59,9 +60,7 @@ final class VolumeWorkload {
     void run() throws IOException, InterruptedException {
         prepare();
         disk = volumes.open(DISK);
-        Thread deduplicator = new Thread(this::deduplicateForEver, "deduplicator");
-        deduplicator.setDaemon(true);
-        deduplicator.start();
+        Background.shared().run("deduplicator", this::deduplicateForEver);
         for (long version = newest() + 1; ; version++) {
             say.accept("begin write " + version);
             for (int block : TestDisk.blocks(version)) {

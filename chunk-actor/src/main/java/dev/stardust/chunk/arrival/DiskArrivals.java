@@ -9,8 +9,9 @@ import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.volume.ArrivingMap;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.SharedMaps;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.Daemons;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,7 +24,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -56,12 +56,8 @@ public final class DiskArrivals implements AutoCloseable {
     private final ChunkTier source;
     private final long quietNs;
 
-    /** The only thread that accesses the state below. */
-    private final ScheduledThreadPoolExecutor loop = new ScheduledThreadPoolExecutor(1, task -> {
-        Thread thread = new Thread(task, "disk-arrivals");
-        thread.setDaemon(true);
-        return thread;
-    });
+    /** Only its tasks access the state below. */
+    private final Lane loop = Background.shared().lane("disk-arrivals");
 
     private final Map<ChunkId, Disk> disks = new HashMap<>();
 
@@ -108,7 +104,7 @@ public final class DiskArrivals implements AutoCloseable {
         this.source = source;
         shared = new SharedMaps(store);
         quietNs = TimeUnit.MILLISECONDS.toNanos(quietMs);
-        var unused = loop.scheduleWithFixedDelay(this::tick, TICK_MS, TICK_MS, TimeUnit.MILLISECONDS);
+        loop.every(TICK_MS, "lazy loading of disks", this::tick);
     }
 
     /**
@@ -347,6 +343,6 @@ public final class DiskArrivals implements AutoCloseable {
             disks.values().forEach(disk -> disk.maps.values().forEach(DiskArrivals::close));
             disks.clear();
         });
-        Daemons.finish(loop, "lazy loading of disks");
+        loop.finish();
     }
 }

@@ -8,13 +8,13 @@ import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.store.MendNote;
 import dev.stardust.chunk.store.SegmentDirectory;
 import dev.stardust.chunk.volume.SharedMaps;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.Daemons;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
@@ -34,7 +34,7 @@ public final class DiskMender implements AutoCloseable {
     private final ChunkTier source;
     private final SharedMaps maps;
     private final BooleanSupplier hasRemote;
-    private final ScheduledExecutorService thread = Daemons.one("disk-mender");
+    private final Lane lane = Background.shared().lane("disk-mender");
 
     // Accessed only by the repair thread.
     private final Set<ChunkId> underWay = new HashSet<>();
@@ -69,7 +69,7 @@ public final class DiskMender implements AutoCloseable {
 
     /** Repairs the unreadable extents of the disk with manifest {@code root}. Unknown disks and extents are ignored. */
     public void mend(ChunkId root, int[] extents) {
-        thread.execute(() -> {
+        lane.execute(() -> {
             try {
                 // Workers are not trusted: they cannot request chunks of a disk that is not on this host.
                 if (store.has(root) || maps.find(root).isPresent()) {
@@ -123,7 +123,7 @@ public final class DiskMender implements AutoCloseable {
                     e.getMessage());
         }
         var unused = source.bring(Set.of(id))
-                .whenCompleteAsync((brought, failure) -> publishResult(id, nearby, failure), thread);
+                .whenCompleteAsync((brought, failure) -> publishResult(id, nearby, failure), lane);
     }
 
     private void publishResult(ChunkId id, List<ChunkId> nearby, Throwable failure) {
@@ -154,6 +154,6 @@ public final class DiskMender implements AutoCloseable {
     /** Stops repairing. Readers repeat the requests that got no response. */
     @Override
     public void close() {
-        Daemons.finish(thread, "chunk repair");
+        lane.finish();
     }
 }

@@ -4,6 +4,7 @@ import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -139,16 +140,12 @@ public final class MemoryArrival implements AutoCloseable {
     }
 
     private void thread(String name, Consumer<NativeBuffer> work) {
-        Thread thread = new Thread(
-                () -> {
-                    work.accept(new NativeBuffer(FastCdc.MAX_CHUNK_BYTES));
-                    if (threads.decrementAndGet() == 0) {
-                        finish();
-                    }
-                },
-                name);
-        thread.setDaemon(true);
-        thread.start();
+        Background.shared().run(name, () -> {
+            work.accept(new NativeBuffer(FastCdc.MAX_CHUNK_BYTES));
+            if (threads.decrementAndGet() == 0) {
+                finish();
+            }
+        });
     }
 
     private synchronized boolean isLoading() {

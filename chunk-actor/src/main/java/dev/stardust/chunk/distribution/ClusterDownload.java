@@ -6,8 +6,9 @@ import dev.stardust.chunk.ring.Batches;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.ring.Supply;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.Daemons;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -16,8 +17,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,9 +34,9 @@ public final class ClusterDownload implements Supply, AutoCloseable {
     private final Download download;
     private final ChunkNode node;
     /** Separate from {@link #demand}, so that a stalled server does not delay the readers of chunks that are here. */
-    private final ExecutorService lookup = Executors.newSingleThreadExecutor(Daemons.named("image-lookup"));
+    private final Lane lookup = Background.shared().lane("image-lookup");
 
-    private final ExecutorService demand = Executors.newFixedThreadPool(DEMAND_THREADS, Daemons.named("image-demand"));
+    private final Lane demand = Background.shared().lane("image-demand", DEMAND_THREADS);
 
     public ClusterDownload(Download download, ChunkNode node) {
         this.download = download;

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.file;
 
+import dev.stardust.cluster.background.ShutdownHook;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.DirectoryNotEmptyException;
@@ -19,13 +20,13 @@ public final class TemporaryDirectory implements AutoCloseable {
 
     private final Path path;
     private final Thread owner = Thread.currentThread();
-    private final Thread hook = new Thread(this::removeOnShutdown, "remove-temporary-directory");
+    private final ShutdownHook hook;
 
     /** Takes over a directory that has just been created. */
     public TemporaryDirectory(Path path) throws IOException {
         this.path = path;
         try {
-            Runtime.getRuntime().addShutdownHook(hook);
+            hook = ShutdownHook.add("remove-temporary-directory", this::removeOnShutdown);
         } catch (IllegalStateException e) {
             Files.delete(path);
             throw new IOException("interrupted", e);
@@ -69,11 +70,7 @@ public final class TemporaryDirectory implements AutoCloseable {
         try {
             remove(path);
         } finally {
-            try {
-                Runtime.getRuntime().removeShutdownHook(hook);
-            } catch (IllegalStateException e) {
-                // The JVM is shutting down, and the hook finishes the removal.
-            }
+            hook.remove();
         }
     }
 }

@@ -1,17 +1,13 @@
 package dev.stardust.chunk.manifest;
 
+import dev.stardust.cluster.background.Background;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 
-/** A thread pool for one job. Closing it waits until all its tasks have finished. */
+/** Runs the tasks of one job in parallel. Closing it waits until all its tasks have finished. */
 record Pool(ExecutorService threads) implements AutoCloseable {
     static Pool of(int count, String name) {
-        return new Pool(Executors.newFixedThreadPool(count, task -> {
-            Thread t = new Thread(task, name);
-            t.setDaemon(true);
-            return t;
-        }));
+        return new Pool(Background.shared().lane(name, count));
     }
 
     /** Waits for all tasks, even if interrupted, because they use memory and files that the caller frees next. */

@@ -1,10 +1,13 @@
 package dev.stardust.chunk.manifest;
 
 import dev.stardust.chunk.chunk.NativeBuffer;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import java.io.InterruptedIOException;
 import java.security.MessageDigest;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.TimeUnit;
 
 /** Computes a SHA-256 on a background thread, so that hashing overlaps with the reading thread's other work. */
 final class Sha256Thread implements StreamDigest {
@@ -14,7 +17,7 @@ final class Sha256Thread implements StreamDigest {
     private final BlockingQueue<NativeBuffer> free = new ArrayBlockingQueue<>(BUFFERS);
     private final BlockingQueue<Portion> queue = new ArrayBlockingQueue<>(2 * BUFFERS);
     private final MessageDigest digest = Sha256.begin();
-    private final Thread thread;
+    private final Lane lane = Background.shared().lane("image-sha256");
 
     /** {@code length} bytes of a buffer, or zeros if the buffer is null. A length of 0 marks the end. */
     private record Portion(NativeBuffer buffer, long length) {}
@@ -23,9 +26,8 @@ final class Sha256Thread implements StreamDigest {
         for (int i = 0; i < BUFFERS; i++) {
             free.add(new NativeBuffer(bufferBytes));
         }
-        thread = new Thread(this::run, "image-sha256");
-        thread.setDaemon(true);
-        thread.start();
+        lane.execute(this::run);
+        lane.shutdown();
     }
 
     @Override
@@ -53,7 +55,7 @@ final class Sha256Thread implements StreamDigest {
     public String finish() throws InterruptedIOException {
         put(new Portion(null, 0));
         try {
-            thread.join();
+            lane.awaitTermination(Long.MAX_VALUE, TimeUnit.NANOSECONDS);
         } catch (InterruptedException e) {
             throw interrupted();
         }
@@ -92,6 +94,6 @@ final class Sha256Thread implements StreamDigest {
 
     @Override
     public void close() {
-        thread.interrupt();
+        lane.shutdownNow();
     }
 }

@@ -3,6 +3,8 @@ package dev.stardust.chunk.memory;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.ChunkReader;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.BitSet;
@@ -11,8 +13,6 @@ import java.util.HashSet;
 import java.util.Iterator;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,11 +32,7 @@ public final class SharedDisks implements DiskCache, AutoCloseable {
     private final ChunkReader chunks;
     private final long limitBytes;
     private final Map<ChunkId, Entry> disks = new HashMap<>();
-    private final ExecutorService filler = Executors.newSingleThreadExecutor(work -> {
-        Thread thread = new Thread(work, "shared-disks");
-        thread.setDaemon(true);
-        return thread;
-    });
+    private final Lane filler = Background.shared().lane("shared-disks");
     private long filledBytes;
     private boolean limitLogged;
     private boolean closed;
@@ -186,15 +182,10 @@ public final class SharedDisks implements DiskCache, AutoCloseable {
             disks.values().forEach(entry -> filler.execute(() -> remove(entry)));
             disks.clear();
         }
-        filler.shutdown();
-        try {
-            if (!filler.awaitTermination(END_TIMEOUT_S, TimeUnit.SECONDS)) {
-                LOG.warn(
-                        "the shared memory cache for disks is closing, but a chunk read has not finished after {} s",
-                        END_TIMEOUT_S);
-            }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
+        if (!filler.shutdownAndWait(TimeUnit.SECONDS.toMillis(END_TIMEOUT_S))) {
+            LOG.warn(
+                    "the shared memory cache for disks is closing, but a chunk read has not finished after {} s",
+                    END_TIMEOUT_S);
         }
     }
 }

@@ -9,6 +9,8 @@ import dev.stardust.chunk.format.KnownLayers;
 import dev.stardust.chunk.format.LayeredImport;
 import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import java.io.IOException;
@@ -21,8 +23,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
 
@@ -208,11 +208,7 @@ public final class RemoteImage {
 
     private void fetch(LayerCache cache, Set<Blob> layers, long total, Progress progress) throws IOException {
         AtomicLong done = new AtomicLong();
-        ExecutorService threads = Executors.newFixedThreadPool(PARALLEL_DOWNLOADS, work -> {
-            Thread thread = new Thread(work, "layer-of-" + reference.repository());
-            thread.setDaemon(true);
-            return thread;
-        });
+        Lane threads = Background.shared().lane("layer-of-" + reference.repository(), PARALLEL_DOWNLOADS);
         try {
             List<Future<?>> all = new ArrayList<>();
             for (Blob layer : layers) {

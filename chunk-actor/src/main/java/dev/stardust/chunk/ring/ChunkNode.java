@@ -8,6 +8,8 @@ import dev.stardust.chunk.store.ChunkMissingException;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.RemoteTier;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.ring.HashRing;
 import dev.stardust.cluster.ring.RingView;
@@ -25,8 +27,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -58,7 +58,7 @@ public final class ChunkNode implements AutoCloseable {
     private final RingView ring;
     private final ChunkPeers peers;
     private final long timeoutMs;
-    private final ThreadPoolExecutor blocking;
+    private final Lane blocking = Background.shared().lane("chunk-io", BLOCKING_THREADS);
     private final ChunkInbox inbox;
     private final ChunkClient client;
     private final Set<Supply> supplies = ConcurrentHashMap.newKeySet();
@@ -84,13 +84,7 @@ public final class ChunkNode implements AutoCloseable {
         this.ring = ring;
         this.peers = peers;
         this.timeoutMs = timeoutMs;
-        this.blocking = new ThreadPoolExecutor(
-                BLOCKING_THREADS, BLOCKING_THREADS, 10, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), task -> {
-                    Thread thread = new Thread(task, "chunk-io");
-                    thread.setDaemon(true);
-                    return thread;
-                });
-        blocking.allowCoreThreadTimeOut(true);
+
         this.inbox = new ChunkInbox(transport);
         this.client = new ChunkClient(
                 host, peers, inbox, handshake -> new ChunkOutbox(transport, handshake, timeoutMs), timeoutMs);

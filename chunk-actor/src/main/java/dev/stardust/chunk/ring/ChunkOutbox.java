@@ -1,6 +1,8 @@
 package dev.stardust.chunk.ring;
 
 import dev.stardust.chunk.chunk.StoredChunk;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.stream.StreamException;
 import dev.stardust.cluster.stream.StreamSender;
@@ -8,28 +10,25 @@ import dev.stardust.cluster.stream.StreamSession;
 import dev.stardust.cluster.stream.StreamTransport;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
- * Sends chunks to other hosts, with one long-lived stream and one thread per host. The thread blocks while the receiver
- * is slow, and exits when idle. A broken stream is reopened.
+ * Sends chunks to other hosts, with one long-lived stream and one lane per host. The lane blocks while the receiver is
+ * slow. A broken stream is reopened.
  */
 final class ChunkOutbox implements AutoCloseable {
     private static final int QUEUED_REQUESTS = 64;
-    private static final long THREAD_IDLE_S = 10;
-    private static final long STOP_S = 5;
+
+    private static final long STOP_MS = 5_000;
 
     private final StreamTransport transport;
     private final Function<String, CompletableFuture<StreamSession>> handshake;
     private final long timeoutMs;
-    private final Map<String, Lane> lanes = new ConcurrentHashMap<>();
+    private final Map<String, Route> routes = new ConcurrentHashMap<>();
 
     /**
      * @param handshake asks a host to open the receiving end of a stream
@@ -44,9 +43,9 @@ final class ChunkOutbox implements AutoCloseable {
 
     /** Completes when the chunks are handed to the network. They can still be lost if the stream breaks. */
     CompletableFuture<Void> send(String peer, long requestId, List<StoredChunk> chunks) {
-        Lane lane = lanes.computeIfAbsent(peer, Lane::new);
+        Route route = routes.computeIfAbsent(peer, Route::new);
         try {
-            return CompletableFuture.runAsync(() -> lane.send(requestId, chunks), lane.thread);
+            return CompletableFuture.runAsync(() -> route.send(requestId, chunks), route.lane);
         } catch (RejectedExecutionException e) {
             return CompletableFuture.failedFuture(
                     new ChunkTransferException("cannot send chunks to host " + peer + ": its send queue is full", e));
@@ -55,39 +54,29 @@ final class ChunkOutbox implements AutoCloseable {
 
     /** Returns the number of requests queued for a host. */
     int queued(String peer) {
-        Lane lane = lanes.get(peer);
-        return lane == null ? 0 : lane.thread.getQueue().size();
+        Route route = routes.get(peer);
+        return route == null ? 0 : route.lane.queued();
     }
 
     @Override
     public void close() {
-        for (Lane lane : lanes.values()) {
-            lane.thread.shutdownNow();
-            try {
-                if (lane.thread.awaitTermination(STOP_S, TimeUnit.SECONDS)) {
-                    lane.drop();
-                }
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
+        for (Route route : routes.values()) {
+            route.lane.shutdownNow();
+            if (route.lane.shutdownAndWait(STOP_MS)) {
+                route.drop();
             }
         }
     }
 
-    private final class Lane {
+    private final class Route {
         private final String peer;
-        private final ThreadPoolExecutor thread;
+        private final Lane lane;
         private final ChunkFrame frame = new ChunkFrame();
         private StreamSender sender;
 
-        Lane(String peer) {
+        Route(String peer) {
             this.peer = peer;
-            this.thread = new ThreadPoolExecutor(
-                    1, 1, THREAD_IDLE_S, TimeUnit.SECONDS, new ArrayBlockingQueue<>(QUEUED_REQUESTS), task -> {
-                        Thread made = new Thread(task, "chunk-out-" + peer);
-                        made.setDaemon(true);
-                        return made;
-                    });
-            thread.allowCoreThreadTimeOut(true);
+            this.lane = Background.shared().lane("chunk-out-" + peer, 1, QUEUED_REQUESTS);
         }
 
         void send(long requestId, List<StoredChunk> chunks) {

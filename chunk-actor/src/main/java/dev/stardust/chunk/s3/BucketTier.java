@@ -8,8 +8,9 @@ import dev.stardust.chunk.ring.ChunkTransferException;
 import dev.stardust.chunk.s3.BucketEntry.Role;
 import dev.stardust.chunk.store.RemoteTier;
 import dev.stardust.chunk.store.TierLevel;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.registry.Registry;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -26,9 +27,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
@@ -65,10 +63,9 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
     private final BooleanSupplier allHostsReadBuckets;
     private final Map<String, Bucket> buckets = new ConcurrentHashMap<>();
     private final Map<List<String>, PackRepository> repositories = new ConcurrentHashMap<>();
-    private final ExecutorService transfers = Executors.newCachedThreadPool(Daemons.named("bucket-transfer"));
-    private final ExecutorService fetches =
-            Executors.newFixedThreadPool(CONCURRENT_FETCHES, Daemons.named("bucket-fetch"));
-    private final ScheduledExecutorService background = Executors.newScheduledThreadPool(2, Daemons.named("bucket"));
+    private final Lane transfers = Background.shared().lane("bucket-transfer", Lane.UNLIMITED);
+    private final Lane fetches = Background.shared().lane("bucket-fetch", CONCURRENT_FETCHES);
+    private final Lane background = Background.shared().lane("bucket", 2);
 
     /** By URL: the size of the plain objects, once this host has stopped writing any. */
     private final Map<String, Long> plainBytes = new ConcurrentHashMap<>();
@@ -110,8 +107,8 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
         tier = url.map(l4 -> new BucketEntry(Role.TIER, l4.toString(), cluster, ""))
                 .orElse(null);
         uploader = tier == null ? null : new Uploader(node, repository(tier));
-        Daemons.every(background, POLL_MS, "uploading to the bucket", this::pollUploads);
-        Daemons.every(background, POLL_MS, "downloading from the bucket", this::pollDownloads);
+        background.every(POLL_MS, "uploading to the bucket", this::pollUploads);
+        background.every(POLL_MS, "downloading from the bucket", this::pollDownloads);
     }
 
     /** Loads the AWS SDK in the background as soon as the data directory has a credentials file. */
@@ -124,7 +121,7 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
             }
         };
         poll.run();
-        Daemons.every(background, POLL_MS, "looking for bucket credentials", poll);
+        background.every(POLL_MS, "looking for bucket credentials", poll);
     }
 
     public BucketState state() {
@@ -400,7 +397,7 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
 
     @Override
     public void close() {
-        Stream.of(background, fetches, transfers).forEach(ExecutorService::shutdownNow);
+        Stream.of(background, fetches, transfers).forEach(Lane::shutdownNow);
         if (uploader != null) {
             uploader.close();
         }

@@ -1,11 +1,10 @@
 package dev.stardust.chunk.s3;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.Daemons;
 import java.io.IOException;
 import java.util.Collection;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
 
 /**
@@ -16,7 +15,7 @@ import java.util.concurrent.Semaphore;
 public final class Transfers implements AutoCloseable {
     private static final int DEFAULT_LIMIT = 8;
     /** Threads are reused, because each has its own codec buffers. */
-    private static final Executor SHARED_THREADS = Executors.newCachedThreadPool(Daemons.named("transfer"));
+    private static final Executor SHARED_THREADS = Background.shared().executor("transfer");
 
     private final Executor threads;
     private final int limit;

@@ -20,6 +20,10 @@ import java.util.concurrent.TimeUnit;
  */
 public final class Background {
     private static final long IDLE_S = 30;
+
+    /** Workers run with a smaller default, which is too little to build a machine. */
+    private static final long STACK_BYTES = 1 << 20;
+
     private static final Background SHARED = new Background(
             new TimerClock("timer"),
             new ThreadPoolExecutor(
@@ -92,7 +96,7 @@ public final class Background {
     /** The threads serve all callers, so they do not inherit the thread-local values of the first one. */
     private static ThreadFactory daemons(String name) {
         return task -> {
-            Thread thread = new Thread(null, task, name, 0, false);
+            Thread thread = new Thread(null, task, name, STACK_BYTES, false);
             thread.setDaemon(true);
             return thread;
         };

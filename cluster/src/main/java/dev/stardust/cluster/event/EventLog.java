@@ -2,7 +2,8 @@ package dev.stardust.cluster.event;
 
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.registry.DurableFiles;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -12,8 +13,6 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,15 +27,15 @@ public final class EventLog implements AutoCloseable {
             new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
     private static final int LONGEST_TEXT = 400;
     private static final int LONGEST_NAME = 100;
-    private static final long CLOSE_S = 10;
+    private static final long CLOSE_MS = 10_000;
 
     private final Path file;
     private final LongSupplier clockMs;
     private final Deque<Happening> kept = new ArrayDeque<>();
-    private final ExecutorService writer = Daemons.one("events");
+    private final Lane writer = Background.shared().lane("events");
 
     /**
-     * Used only by the writer thread. The initial value forces a rewrite of an existing file, whose last line may be
+     * Used only by the writer. The initial value forces a rewrite of an existing file, whose last line may be
      * incomplete.
      */
     private int lines = 2 * KEPT;
@@ -100,9 +99,7 @@ public final class EventLog implements AutoCloseable {
                 cut(by, LONGEST_NAME),
                 vmId);
         keep(event);
-        if (!writer.isShutdown()) {
-            writer.execute(() -> write(event));
-        }
+        writer.offer(() -> write(event));
     }
 
     private static String cut(String text, int longest) {
@@ -153,13 +150,6 @@ public final class EventLog implements AutoCloseable {
 
     @Override
     public void close() {
-        synchronized (this) {
-            writer.shutdown();
-        }
-        try {
-            writer.awaitTermination(CLOSE_S, TimeUnit.SECONDS);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        writer.shutdownAndWait(CLOSE_MS);
     }
 }

@@ -1,14 +1,13 @@
 package dev.stardust.cluster.registry;
 
-import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.client.RaftClientRpc;
@@ -40,14 +39,14 @@ final class LeaderClient {
     private static final long RETRY_MS = 100;
 
     private final RaftServerSupervisor host;
-    private final ScheduledExecutorService thread;
+    private final Lane lane;
     private final ClientId clientId = ClientId.randomId();
     private final RaftClientRpc rpc;
     private final Map<RaftPeerId, Long> lastReset = new ConcurrentHashMap<>();
 
-    LeaderClient(RaftServerSupervisor host, ScheduledExecutorService thread) {
+    LeaderClient(RaftServerSupervisor host, Lane lane) {
         this.host = host;
-        this.thread = thread;
+        this.lane = lane;
         this.rpc = new GrpcFactory(host.parameters()).newRaftClientRpc(clientId, host.properties());
     }
 
@@ -106,9 +105,7 @@ final class LeaderClient {
         });
         if (mine[0]) {
             // Closing a connection to a silent host takes 3 s, which would block all other calls.
-            Daemons.named("registry-reset")
-                    .newThread(() -> rpc.handleException(id, why, true))
-                    .start();
+            Background.shared().run("registry-reset", () -> rpc.handleException(id, why, true));
         }
     }
 
@@ -140,10 +137,11 @@ final class LeaderClient {
 
         /** Schedules a step. All steps of a call run on the same thread. */
         private void schedule(Runnable step, long delayMs) {
-            try {
-                var unused = thread.schedule(step, delayMs, TimeUnit.MILLISECONDS);
-            } catch (RejectedExecutionException e) {
-                answer.completeExceptionally(new RegistryException(what + ": this node is stopping", e));
+            if (delayMs > 0) {
+                // Not a delayed task of the lane, which would be dropped at the shutdown and leave the call open.
+                Background.shared().after("registry-retry", delayMs, () -> schedule(step, 0));
+            } else if (!lane.offer(step)) {
+                answer.completeExceptionally(new RegistryException(what + ": this node is stopping"));
             }
         }
 

@@ -1,14 +1,14 @@
 package dev.stardust.cluster.registry;
 
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import java.util.UUID;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * Expires leases that were not renewed. It runs {@link LeaseExpirerCore} on a thread on every node, but acts only on
+ * Expires leases that were not renewed. It runs {@link LeaseExpirerCore} on every node, but acts only on
  * the leader.
  */
 public final class LeaseExpirer implements AutoCloseable {
@@ -18,17 +18,12 @@ public final class LeaseExpirer implements AutoCloseable {
 
     private final RaftRegistry registry;
     private final LeaseExpirerCore core;
-    private final ScheduledThreadPoolExecutor thread;
+    private final Lane lane = Background.shared().lane("lease-expirer");
 
     private LeaseExpirer(RaftRegistry registry, long marginMs) {
         this.registry = registry;
         this.core = new LeaseExpirerCore(
                 marginMs, LONGEST_GAP_MS, () -> UUID.randomUUID().toString());
-        thread = new ScheduledThreadPoolExecutor(1, r -> {
-            Thread t = new Thread(r, "lease-expirer");
-            t.setDaemon(true);
-            return t;
-        });
     }
 
     /**
@@ -38,7 +33,7 @@ public final class LeaseExpirer implements AutoCloseable {
      */
     public static LeaseExpirer start(RaftRegistry registry, long marginMs) {
         LeaseExpirer expirer = new LeaseExpirer(registry, marginMs);
-        var unused = expirer.thread.scheduleWithFixedDelay(expirer::tick, TICK_MS, TICK_MS, TimeUnit.MILLISECONDS);
+        expirer.lane.every(TICK_MS, "checking the leases", expirer::tick);
         return expirer;
     }
 
@@ -46,13 +41,13 @@ public final class LeaseExpirer implements AutoCloseable {
         try {
             endThoseNotRenewed();
         } catch (RuntimeException e) {
-            LOG.error("cannot check the leases; will retry", e); // An exception would cancel all later ticks.
+            LOG.error("cannot check the leases; will retry", e);
         }
     }
 
     private void endThoseNotRenewed() {
-        for (Txn end : core.tick(
-                System.nanoTime(), registry.leaderTerm(), registry.now().leaseViews())) {
+        for (Txn end :
+                core.tick(lane.nowNs(), registry.leaderTerm(), registry.now().leaseViews())) {
             Op.LeaseEnd what = (Op.LeaseEnd) end.then().get(0);
             var unused = registry.commit(end).whenComplete((result, error) -> {
                 if (error != null) {
@@ -69,6 +64,6 @@ public final class LeaseExpirer implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.shutdownNow();
+        lane.shutdownNow();
     }
 }

@@ -1,12 +1,11 @@
 package dev.stardust.cluster.registry;
 
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,7 +26,7 @@ public final class LeaseKeeper implements AutoCloseable {
     private final LeaseKeeperCore core;
     private final String lease;
     private final Compare ours;
-    private final ScheduledThreadPoolExecutor thread;
+    private final Lane lane = Background.dedicatedLane("lease-keeper");
 
     private LeaseKeeper(
             Registry registry, String hostId, String bootId, long ttlMs, LongSupplier clockNs, LeaseListener listener) {
@@ -38,11 +37,6 @@ public final class LeaseKeeper implements AutoCloseable {
         this.ours = new Compare.HasValue(aliveKey(hostId), bootId);
         this.core = new LeaseKeeperCore(
                 lease, aliveKey(hostId), bootId, ttlMs, () -> UUID.randomUUID().toString());
-        thread = new ScheduledThreadPoolExecutor(1, r -> {
-            Thread t = new Thread(r, "lease-keeper");
-            t.setDaemon(true);
-            return t;
-        });
     }
 
     /** Id of a host's lease. */
@@ -67,7 +61,7 @@ public final class LeaseKeeper implements AutoCloseable {
             throw new IllegalArgumentException("a lease TTL of " + ttlMs + " ms is too short: the minimum is 100 ms");
         }
         LeaseKeeper keeper = new LeaseKeeper(registry, hostId, bootId, ttlMs, clockNs, listener);
-        var unused = keeper.thread.scheduleWithFixedDelay(keeper::tick, 0, ttlMs / 16, TimeUnit.MILLISECONDS);
+        keeper.lane.every(0, ttlMs / 16, "renewing the lease", keeper::tick);
         return keeper;
     }
 
@@ -81,8 +75,8 @@ public final class LeaseKeeper implements AutoCloseable {
                 // Renew only if responses can arrive. An unconfirmed renewal would only delay the failover of this
                 // host's VMs.
                 var unused = registry.heard()
-                        .thenComposeAsync(heard -> registry.commit(send.txn()), this::onThread)
-                        .whenComplete((result, error) -> onThread(() -> answered(send.attempt(), result, error)));
+                        .thenComposeAsync(heard -> registry.commit(send.txn()), lane::offer)
+                        .whenComplete((result, error) -> lane.offer(() -> answered(send.attempt(), result, error)));
             } else if (effect instanceof LeaseKeeperCore.Effect.Confirmed confirmed) {
                 runLogged(() -> listener.confirmedUntil(confirmed.untilNs()));
             } else if (effect instanceof LeaseKeeperCore.Effect.Lost) {
@@ -110,14 +104,6 @@ public final class LeaseKeeper implements AutoCloseable {
         }
     }
 
-    private void onThread(Runnable work) {
-        try {
-            thread.execute(work);
-        } catch (RejectedExecutionException e) {
-            LOG.debug("dropped a response because the lease keeper is closed", e);
-        }
-    }
-
     /**
      * Stops renewing and ends the lease immediately, for a host that shuts down gracefully.
      *
@@ -133,6 +119,6 @@ public final class LeaseKeeper implements AutoCloseable {
     /** Stops renewing. The lease stays valid until it expires. */
     @Override
     public void close() {
-        thread.shutdownNow();
+        lane.shutdownNow();
     }
 }

@@ -1,15 +1,12 @@
 package dev.stardust.cluster.registry;
 
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,16 +20,8 @@ final class LocalView {
 
     private final List<Consumer<List<WatchEvent>>> watches = new CopyOnWriteArrayList<>();
     private final TreeMap<Long, List<CompletableFuture<RegistryState>>> waiting = new TreeMap<>();
-    private final ExecutorService thread;
+    private final Lane lane = Background.shared().lane("registry-watch");
     private volatile RegistryState state = RegistryState.EMPTY;
-
-    LocalView() {
-        thread = new ThreadPoolExecutor(1, 1, 0, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), r -> {
-            Thread t = new Thread(r, "registry-watch");
-            t.setDaemon(true);
-            return t;
-        });
-    }
 
     RegistryState state() {
         return state;
@@ -44,7 +33,7 @@ final class LocalView {
             return;
         }
         state = next;
-        onThread(() -> {
+        lane.offer(() -> {
             notifyWatches(events);
             reached(next.index());
         });
@@ -76,7 +65,7 @@ final class LocalView {
                 return future;
             }
         }
-        onThread(() -> future.complete(state));
+        lane.offer(() -> future.complete(state));
         return future;
     }
 
@@ -87,15 +76,7 @@ final class LocalView {
 
     void close() {
         watches.clear();
-        thread.shutdown();
-    }
-
-    private void onThread(Runnable work) {
-        try {
-            thread.execute(work);
-        } catch (RejectedExecutionException e) {
-            LOG.debug("dropped a watch event because the node is stopping", e);
-        }
+        lane.shutdown();
     }
 
     private void notifyWatches(List<WatchEvent> events) {

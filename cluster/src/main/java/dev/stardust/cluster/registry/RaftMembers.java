@@ -1,11 +1,11 @@
 package dev.stardust.cluster.registry;
 
+import dev.stardust.cluster.background.Background;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
@@ -112,14 +112,12 @@ final class RaftMembers {
         this.caller = caller;
     }
 
-    /** Runs on a new thread, because Ratis's membership calls block and changes are rare. */
+    /** Runs in the background, because Ratis's membership calls block. */
     CompletableFuture<Membership> change(UnaryOperator<Membership> wanted, long deadlineMs, String what) {
-        Executor once = work -> {
-            Thread thread = new Thread(work, "registry-members");
-            thread.setDaemon(true);
-            thread.start();
-        };
-        return CompletableFuture.supplyAsync(() -> changeBlocking(wanted, deadlineMs, what), once);
+
+        return CompletableFuture.supplyAsync(
+                () -> changeBlocking(wanted, deadlineMs, what),
+                Background.shared().executor("registry-members"));
     }
 
     private Membership changeBlocking(UnaryOperator<Membership> wanted, long deadlineMs, String what) {

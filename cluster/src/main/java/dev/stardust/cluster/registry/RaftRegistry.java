@@ -1,5 +1,7 @@
 package dev.stardust.cluster.registry;
 
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.security.Credentials;
 import java.io.IOException;
@@ -12,8 +14,6 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Future;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
@@ -46,8 +46,8 @@ public final class RaftRegistry implements Registry, AutoCloseable {
 
     private final RaftSettings settings;
     private final LocalView view = new LocalView();
-    private final ScheduledThreadPoolExecutor thread;
-    private final ScheduledThreadPoolExecutor guard;
+    private final Lane lane = Background.dedicatedLane("registry-client");
+    private final Lane guard = Background.shared().lane("registry-guard");
     private final RaftServerSupervisor host;
     private final LeaderClient caller;
     private final RaftMembers members;
@@ -55,34 +55,27 @@ public final class RaftRegistry implements Registry, AutoCloseable {
 
     private RaftRegistry(RaftSettings settings, Credentials credentials, StateCipher cipher) throws IOException {
         this.settings = settings;
-        thread = scheduler("registry-client");
-        guard = scheduler("registry-guard");
+
         try {
             host = new RaftServerSupervisor(settings, view, credentials, cipher);
         } catch (IOException | RuntimeException e) {
-            thread.shutdownNow();
-            guard.shutdownNow();
+
             view.close();
             throw e;
         }
-        caller = new LeaderClient(host, thread);
+        caller = new LeaderClient(host, lane);
         members = new RaftMembers(host, caller);
         majority = new MajorityCheck(host, caller);
-        var unused = guard.scheduleWithFixedDelay(
-                () -> {
-                    host.backUpMetaFiles();
-                    host.restartIfClosed(System.nanoTime());
-                    host.standOnlyAsVoter();
-                },
-                CHECK_MS,
-                CHECK_MS,
-                TimeUnit.MILLISECONDS);
-        // Not on the guard thread, which blocks on the same disk.
-        var unusedToo = thread.scheduleWithFixedDelay(
-                new LogStallWatch(host, settings.electionTimeoutMs())::tick,
+        guard.every(CHECK_MS, "checking the Raft server", () -> {
+            host.backUpMetaFiles();
+            host.restartIfClosed(System.nanoTime());
+            host.standOnlyAsVoter();
+        });
+        // Not on the guard lane, which blocks on the same disk.
+        lane.every(
                 LogStallWatch.TICK_MS,
-                LogStallWatch.TICK_MS,
-                TimeUnit.MILLISECONDS);
+                "watching the Raft log",
+                new LogStallWatch(host, settings.electionTimeoutMs())::tick);
     }
 
     /**
@@ -102,16 +95,6 @@ public final class RaftRegistry implements Registry, AutoCloseable {
     public static RaftRegistry start(RaftSettings settings, Credentials credentials, StateCipher cipher)
             throws IOException {
         return new RaftRegistry(settings, credentials, cipher);
-    }
-
-    private static ScheduledThreadPoolExecutor scheduler(String name) {
-        ScheduledThreadPoolExecutor scheduler = new ScheduledThreadPoolExecutor(1, r -> {
-            Thread t = new Thread(r, name);
-            t.setDaemon(true);
-            return t;
-        });
-        scheduler.setRemoveOnCancelPolicy(true);
-        return scheduler;
     }
 
     @Override
@@ -155,7 +138,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
                                             : "cannot read the cluster state: " + cause,
                                     cause);
                         },
-                        thread);
+                        lane);
     }
 
     @Override
@@ -201,16 +184,15 @@ public final class RaftRegistry implements Registry, AutoCloseable {
         RaftPeer peer = RaftServerSupervisor.toRaft(new RaftSettings.Peer(peerId, address));
         // Ratis notices that a new peer has caught up only when it sends an entry. After a failed attempt the peer may
         // already have all entries.
-        Future<?> entries = thread.scheduleWithFixedDelay(
-                () -> commit(new Txn(UUID.randomUUID().toString(), List.of(), List.of())),
+        Lane.Scheduled entries = lane.every(
                 CHECK_MS,
-                CHECK_MS,
-                TimeUnit.MILLISECONDS);
+                "writing an empty transaction",
+                () -> commit(new Txn(UUID.randomUUID().toString(), List.of(), List.of())));
         return members.change(
                         now -> cancelled.getAsBoolean() ? now.without(peerId) : now.with(peer, settings.maxVoters()),
                         MEMBERS_DEADLINE_MS,
                         "adding peer " + peerId)
-                .whenComplete((now, failure) -> entries.cancel(false))
+                .whenComplete((now, failure) -> entries.cancel())
                 .thenApply(now -> {
                     if (!now.has(peerId)) {
                         throw new RegistryException("adding peer " + peerId + " was cancelled");
@@ -299,7 +281,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
         guard.shutdown();
         try {
             host.close();
-            // A restart in progress on the guard thread closes the server that it started.
+            // A restart in progress on the guard lane closes the server that it started.
             if (!guard.awaitTermination(RaftServerSupervisor.LONGEST_CLOSE_MS, TimeUnit.MILLISECONDS)) {
                 LOG.warn("the cluster state server of {} is still restarting", settings.peerId());
             }
@@ -318,7 +300,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
         } catch (IOException e) {
             LOG.warn("cannot close the cluster state client", e);
         }
-        thread.shutdown();
+        lane.shutdown();
         view.close();
     }
 

@@ -1,10 +1,10 @@
 package dev.stardust.cluster.registry;
 
-import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import org.apache.ratis.io.MD5Hash;
 import org.apache.ratis.server.protocol.TermIndex;
@@ -20,7 +20,7 @@ final class SnapshotFiles {
     record Loaded(RegistryState state, TermIndex upTo) {}
 
     private final SimpleStateMachineStorage storage = new SimpleStateMachineStorage();
-    private final ExecutorService thread = Daemons.one("registry-snapshot");
+    private final Lane lane = Background.shared().lane("registry-snapshot");
     private final StateCipher cipher;
     private Future<Long> writing;
     private long newest = RaftLog.INVALID_LOG_INDEX;
@@ -49,7 +49,7 @@ final class SnapshotFiles {
      */
     long startOrPoll(RegistryState state, TermIndex upTo) throws IOException {
         if (writing == null) {
-            writing = thread.submit(() -> write(state, upTo));
+            writing = lane.submit(() -> write(state, upTo));
             return RaftLog.INVALID_LOG_INDEX;
         }
         if (!writing.isDone()) {
@@ -87,6 +87,6 @@ final class SnapshotFiles {
     }
 
     void close() {
-        Daemons.finish(thread, "writing a cluster state snapshot");
+        lane.finish();
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.migration.worker;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.hypervisor.machine.Machine;
 import dev.stardust.migration.core.Slowing;
 import java.util.concurrent.CompletableFuture;
@@ -17,7 +18,7 @@ final class GuestThrottle implements AutoCloseable {
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
     GuestThrottle(Machine machine, Slowing slowing) {
-        SessionThreads.named("send-slow", () -> brake(machine, slowing)).start();
+        Background.shared().run("send-slow", () -> brake(machine, slowing));
     }
 
     private void brake(Machine machine, Slowing slowing) {

@@ -2,6 +2,8 @@ package dev.stardust.migration.worker;
 
 import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.MachineDisk;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.stream.FrameHandler;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.OpenFlags;
@@ -19,7 +21,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import org.agrona.DirectBuffer;
 
@@ -38,7 +39,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
     private final MachineDisk[] volumes;
     private final List<MemoryTransfer> blocks;
     private final List<Sync> files = new ArrayList<>();
-    private final ThreadPoolExecutor syncer;
+    private final Lane syncer;
     private boolean handedOver;
     /**
      * The descriptor of the cached memory that the guest's memory may start as; -1 if there is none or a page has
@@ -88,7 +89,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
             resources.close();
             throw e;
         }
-        syncer = SessionThreads.pool("sync-" + vm.name(), files.size());
+        syncer = Background.shared().lane("sync-" + vm.name(), files.size());
         resources.add(this::endSyncs);
     }
 

@@ -1,6 +1,7 @@
 package dev.stardust.migration.worker;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.stream.StreamIdle;
 import dev.stardust.cluster.stream.StreamReceiver;
 import dev.stardust.cluster.stream.StreamTransport;
@@ -60,7 +61,7 @@ final class ReceiveSession {
                     WorkerException.Code.CONFLICT,
                     vm.name() + " has a kernel or has run; only a new machine without a kernel can receive a guest");
         }
-        SessionThreads.named("recv-" + vm.name(), session::run).start();
+        Background.shared().run("recv-" + vm.name(), session::run);
         return session;
     }
 

@@ -2,6 +2,8 @@ package dev.stardust.migration.worker;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.stream.StreamSender;
 import dev.stardust.cluster.stream.StreamSession;
 import dev.stardust.cluster.stream.StreamTransport;
@@ -33,13 +35,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends one migration stream from the source. Requests run in order on a dedicated thread. After a failure the session
+ * Sends one migration stream from the source. Requests run in order on one lane. After a failure the session
  * releases all resources, so that the target notices, and every later request fails with the same error.
  */
 final class SendSession {
@@ -64,9 +65,9 @@ final class SendSession {
     private final Path aeronFolder;
     private final boolean takesOver;
     private final List<BlockBackend> replicated;
-    private final ThreadPoolExecutor thread;
+    private final Lane lane;
 
-    // Used only by the session's thread.
+    // Used only by the session's lane.
     private final SessionResources resources = new SessionResources();
     private PageEncoder encoder;
     private SourceDisks disks;
@@ -106,7 +107,7 @@ final class SendSession {
         this.replicated = vm.disks().stream()
                 .filter(disk -> disk instanceof VolumeBlockBackend volume && volume.isReplicated())
                 .toList();
-        this.thread = SessionThreads.pool("send-" + vm.name(), 1);
+        this.lane = Background.shared().lane("send-" + vm.name());
     }
 
     /** Returns the session text that this session was started with. */
@@ -201,8 +202,8 @@ final class SendSession {
                         resources.close();
                         return new Handover(handedOver, false);
                     },
-                    thread);
-            thread.shutdown();
+                    lane);
+            lane.shutdown();
         }
         return ended;
     }
@@ -212,7 +213,7 @@ final class SendSession {
             throw new WorkerException(WorkerException.Code.CONFLICT, doing + ": the migration was stopped");
         }
         CompletableFuture<T> done = new CompletableFuture<>();
-        thread.execute(() -> {
+        lane.execute(() -> {
             try {
                 requireNotFailed();
                 done.complete(work.call());

@@ -1,7 +1,8 @@
 package dev.stardust.ops.api;
 
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.EventStream;
@@ -11,11 +12,7 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,8 +25,7 @@ final class EventStreamWriter implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(EventStreamWriter.class);
 
-    private final ExecutorService threads = new ThreadPoolExecutor(
-            0, MAX_STREAMS, 10, TimeUnit.SECONDS, new SynchronousQueue<>(), Daemons.named("event-stream"));
+    private final Lane threads = Background.shared().lane("event-stream", MAX_STREAMS, 0);
 
     /** Starts writing. The result completes when the stream is closed. */
     CompletableFuture<Void> write(Context ctx, EventStream stream) {

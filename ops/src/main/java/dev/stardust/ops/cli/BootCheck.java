@@ -1,6 +1,7 @@
 package dev.stardust.ops.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.background.ShutdownHook;
 import dev.stardust.ops.local.Polling;
 import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.ops.resource.Nodes;
@@ -81,9 +82,9 @@ final class BootCheck {
     private String boot(String hypervisor) {
         String name = "doctor-" + UUID.randomUUID().toString().substring(0, 8);
         AtomicReference<JsonNode> job = new AtomicReference<>();
-        Thread hook = new Thread(() -> remove(name, job), "remove-doctor-vm");
+        ShutdownHook hook;
         try {
-            Runtime.getRuntime().addShutdownHook(hook);
+            hook = ShutdownHook.add("remove-doctor-vm", () -> remove(name, job));
         } catch (IllegalStateException e) {
             return "interrupted";
         }
@@ -119,11 +120,7 @@ final class BootCheck {
             return e.getMessage();
         } finally {
             remove(name, job);
-            try {
-                Runtime.getRuntime().removeShutdownHook(hook);
-            } catch (IllegalStateException e) {
-                // The process is exiting.
-            }
+            hook.remove();
         }
     }
 

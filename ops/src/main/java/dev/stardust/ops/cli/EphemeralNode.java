@@ -1,6 +1,7 @@
 package dev.stardust.ops.cli;
 
 import dev.stardust.chunk.file.TemporaryDirectory;
+import dev.stardust.cluster.background.ShutdownHook;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.local.FreePorts;
@@ -55,7 +56,7 @@ final class EphemeralNode {
 
     /** Starts the node, lets {@code start} create VMs on it, and waits until all VMs are removed. */
     void serve(Consumer<ApiClient> start) throws IOException {
-        Runtime.getRuntime().addShutdownHook(new Thread(this::tearDown, "end-node"));
+        ShutdownHook.add("end-node", this::tearDown);
         try {
             initialize();
             start.accept(client);

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.cluster.background.ShutdownHook;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
@@ -20,11 +21,11 @@ final class Interruption {
             }
         }
         AtomicBoolean waits = new AtomicBoolean(true);
-        Runtime.getRuntime().addShutdownHook(new Thread(() -> {
+        ShutdownHook.add("interruption", () -> {
             if (waits.get()) {
                 CliContext.current().err().println("stardust: " + words);
             }
-        }));
+        });
         try {
             return waiting.get();
         } finally {

@@ -1,6 +1,7 @@
 package dev.stardust.ops.cli;
 
 import dev.stardust.chunk.volume.Volume;
+import dev.stardust.cluster.background.ShutdownHook;
 import dev.stardust.hypervisor.nbd.NbdExport;
 import dev.stardust.hypervisor.nbd.NbdServer;
 import dev.stardust.vm.disk.VolumeBlockBackend;
@@ -22,10 +23,11 @@ final class VolumeServing {
     static void serve(String name, Volume volume, Path socket, boolean readOnly, boolean once, PrintWriter out)
             throws IOException {
         CountDownLatch over = new CountDownLatch(1);
-        Thread stop = stopOf(Thread.currentThread(), over);
+        Thread serving = Thread.currentThread();
+        ShutdownHook hook = null;
         try (VolumeBlockBackend disk = new VolumeBlockBackend(volume);
                 NbdServer server = listen(socket, new NbdExport(name, disk, readOnly))) {
-            Runtime.getRuntime().addShutdownHook(stop);
+            hook = ShutdownHook.add("nbd-stop", () -> stop(serving, over));
             out.printf("%s is served at nbd+unix:///%s?socket=%s%n", name, name, socket);
             out.flush();
             if (once) {
@@ -38,10 +40,8 @@ final class VolumeServing {
         } finally {
             over.countDown();
         }
-        try {
-            Runtime.getRuntime().removeShutdownHook(stop);
-        } catch (IllegalStateException e) {
-            // The JVM is already shutting down.
+        if (hook != null) {
+            hook.remove();
         }
     }
 
@@ -53,17 +53,13 @@ final class VolumeServing {
         }
     }
 
-    /** Returns a shutdown hook that interrupts the serving thread and waits for it. */
-    private static Thread stopOf(Thread serving, CountDownLatch over) {
-        return new Thread(
-                () -> {
-                    serving.interrupt();
-                    try {
-                        over.await();
-                    } catch (InterruptedException e) {
-                        Thread.currentThread().interrupt();
-                    }
-                },
-                "nbd-stop");
+    /** Interrupts the serving thread and waits for it. */
+    private static void stop(Thread serving, CountDownLatch over) {
+        serving.interrupt();
+        try {
+            over.await();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
     }
 }

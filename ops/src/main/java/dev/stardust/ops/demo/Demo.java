@@ -1,6 +1,7 @@
 package dev.stardust.ops.demo;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.background.ShutdownHook;
 import dev.stardust.ops.build.DebianImage;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.Jobs;
@@ -73,8 +74,7 @@ public final class Demo {
 
     /** Runs the demo. Returns 0 if every claim holds. */
     public int run() throws IOException, InterruptedException {
-        Thread cleaner = new Thread(this::cleanUp, "demo-clean-up");
-        Runtime.getRuntime().addShutdownHook(cleaner);
+        ShutdownHook cleaner = ShutdownHook.add("demo-clean-up", this::cleanUp);
         boolean ok = false;
         try {
             out.println("Stardust demo. All files are in " + folder);
@@ -87,7 +87,7 @@ public final class Demo {
             ok = judge(claims);
         } finally {
             if (keep && cluster != null) {
-                Runtime.getRuntime().removeShutdownHook(cleaner);
+                cleaner.remove();
                 printKeptCluster();
             }
         }

@@ -2,6 +2,7 @@ package dev.stardust.ops.demo;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.file.Tool;
+import dev.stardust.cluster.background.ShutdownHook;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.Units;
@@ -83,7 +84,7 @@ public final class LinuxShow {
     public static void main(String[] args) throws IOException {
         Steps steps = new Steps(System.out, Integer.parseInt(args[3]), Integer.parseInt(args[2]));
         LinuxShow show = new LinuxShow(Path.of(args[0]), Integer.parseInt(args[1]), steps, Integer.parseInt(args[7]));
-        Runtime.getRuntime().addShutdownHook(new Thread(show.cluster::close, "clean-up"));
+        ShutdownHook.add("clean-up", show.cluster::close);
         // Exit with the parent, which cannot stop this process if it is killed.
         ProcessHandle.current().parent().ifPresent(demo -> {
             var unused = demo.onExit().thenRun(() -> System.exit(1));

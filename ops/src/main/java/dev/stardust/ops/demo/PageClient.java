@@ -1,5 +1,7 @@
 package dev.stardust.ops.demo;
 
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -18,21 +20,18 @@ final class PageClient implements AutoCloseable {
     private final InetSocketAddress server;
     private final String path;
     private final String page;
-    private final Thread thread;
+    private final Lane lane = Background.shared().lane("visitor");
     private final List<String> failures = new ArrayList<>();
     private long answered;
     private long lastAnswerNs;
     private long longestGapNs;
-    private volatile boolean closed;
 
     PageClient(InetSocketAddress server, String path, String page) {
         this.server = server;
         this.path = path;
         this.page = page;
         lastAnswerNs = System.nanoTime();
-        thread = new Thread(this::visit, "visitor");
-        thread.setDaemon(true);
-        thread.start();
+        lane.execute(this::visit);
     }
 
     /** Sends one request and returns the response body. */
@@ -52,20 +51,18 @@ final class PageClient implements AutoCloseable {
     }
 
     private void visit() {
-        while (!closed) {
-            long startedNs = System.nanoTime();
-            String failure = null;
-            try {
-                String body = get(server, path);
-                if (!body.equals(page)) {
-                    failure = "received a wrong page of " + body.length() + " bytes";
-                }
-            } catch (IOException e) {
-                failure = e.toString();
+        long startedNs = System.nanoTime();
+        String failure = null;
+        try {
+            String body = get(server, path);
+            if (!body.equals(page)) {
+                failure = "received a wrong page of " + body.length() + " bytes";
             }
-            note(failure);
-            sleep(PERIOD_MS - (System.nanoTime() - startedNs) / 1_000_000);
+        } catch (IOException e) {
+            failure = e.toString();
         }
+        note(failure);
+        lane.after(PERIOD_MS - (System.nanoTime() - startedNs) / 1_000_000, this::visit);
     }
 
     private synchronized void note(String failure) {
@@ -77,16 +74,6 @@ final class PageClient implements AutoCloseable {
         answered++;
         longestGapNs = Math.max(longestGapNs, nowNs - lastAnswerNs);
         lastAnswerNs = nowNs;
-    }
-
-    private static void sleep(long ms) {
-        if (ms > 0) {
-            try {
-                Thread.sleep(ms);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-            }
-        }
     }
 
     synchronized long answered() {
@@ -108,11 +95,6 @@ final class PageClient implements AutoCloseable {
     /** Stops after the current request. */
     @Override
     public void close() {
-        closed = true;
-        try {
-            thread.join(2L * TIMEOUT_MS);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        lane.shutdownAndWait(2L * TIMEOUT_MS);
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.ops.demo;
 
+import dev.stardust.cluster.background.ShutdownHook;
 import dev.stardust.ops.cli.Main;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.launch.Installation;
@@ -41,8 +42,7 @@ public final class Rehearsal {
     public static void main(String[] args) throws IOException {
         Path folder = Files.createTempDirectory("stardust-rehearsal-");
         Rehearsal rehearsal = new Rehearsal(folder, Path.of(args[0]).toAbsolutePath());
-        Thread cleaner = new Thread(() -> rehearsal.cleanUp(folder), "clean-up");
-        Runtime.getRuntime().addShutdownHook(cleaner);
+        ShutdownHook.add("clean-up", () -> rehearsal.cleanUp(folder));
         rehearsal.run(folder);
         System.exit(0);
     }

@@ -4,9 +4,10 @@ import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.CopyPass;
 import dev.stardust.chunk.ring.Holders;
 import dev.stardust.chunk.ring.SingleChunks;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.membership.HostDirectory;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.registry.WatchEvent;
@@ -18,7 +19,6 @@ import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -39,7 +39,7 @@ final class ChunkReplicator implements AutoCloseable {
     private final ChunkNode chunks;
     private final long bytesPerSecond;
     private final CopyTimes times = new CopyTimes();
-    private final ScheduledExecutorService thread = Daemons.one("copies");
+    private final Lane lane = Background.shared().lane("copies");
     private final Registry.Watch watch;
 
     /** The hosts that held this host's chunks when they were last fully replicated; null if unknown. */
@@ -63,7 +63,7 @@ final class ChunkReplicator implements AutoCloseable {
                 times.lives(alive.entry().key().substring(HostDirectory.ALIVE.length()));
             }
         });
-        var unused = thread.scheduleWithFixedDelay(this::poll, POLL_S, POLL_S, TimeUnit.SECONDS);
+        lane.every(TimeUnit.SECONDS.toMillis(POLL_S), "replicating chunks", this::poll);
     }
 
     private void poll() {
@@ -131,7 +131,7 @@ final class ChunkReplicator implements AutoCloseable {
             copied = pass.holders();
             report(times.standing(due.at(100, ""), due));
         } catch (IOException e) {
-            if (!thread.isShutdown()) {
+            if (!lane.isShutdown()) {
                 LOG.warn("{}", e.getMessage());
                 report(due.at(0, String.valueOf(e.getMessage())));
             }
@@ -163,6 +163,6 @@ final class ChunkReplicator implements AutoCloseable {
     @Override
     public void close() {
         watch.close();
-        thread.shutdownNow();
+        lane.shutdownNow();
     }
 }

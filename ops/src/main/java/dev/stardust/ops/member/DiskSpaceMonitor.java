@@ -1,8 +1,9 @@
 package dev.stardust.ops.member;
 
 import dev.stardust.chunk.volume.Headroom;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.event.EventLog;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.registry.Txn;
 import java.io.File;
@@ -11,7 +12,6 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.ScheduledExecutorService;
 
 /**
  * Monitors free space on this host's disk and marks the host as full in the cluster state, so that no new data is
@@ -24,7 +24,7 @@ final class DiskSpaceMonitor implements AutoCloseable {
     private final EventLog events;
     private final List<File> directories;
     private final DiskSpaceCore core;
-    private final ScheduledExecutorService thread = Daemons.one("space");
+    private final Lane lane = Background.shared().lane("space");
 
     /** Starts monitoring the file systems of these directories. The host is full if one of them is. */
     DiskSpaceMonitor(String host, Registry registry, EventLog events, List<Path> directories) {
@@ -32,7 +32,7 @@ final class DiskSpaceMonitor implements AutoCloseable {
         this.events = events;
         this.directories = directories.stream().map(Path::toFile).toList();
         core = new DiskSpaceCore(host);
-        Daemons.every(thread, POLL_MS, "reporting free disk space", this::poll);
+        lane.every(POLL_MS, "reporting free disk space", this::poll);
     }
 
     private void poll() {
@@ -49,6 +49,6 @@ final class DiskSpaceMonitor implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.shutdownNow();
+        lane.shutdownNow();
     }
 }

@@ -4,14 +4,10 @@ import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.memory.MappedChunks;
 import dev.stardust.chunk.memory.MemoryTier;
-import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.slf4j.Logger;
@@ -27,39 +23,28 @@ final class GuestChunks implements AutoCloseable {
     private final MemoryTier memory;
     private final MappedChunks mapped;
 
-    // Separate threads, so that no guest waits behind another guest's prefetch.
-    private final ExecutorService prefetcher = droppingExecutor("guest-prefetch");
-    private final ExecutorService mapper = droppingExecutor("guest-map");
-    private final ScheduledExecutorService sweeper = Daemons.one("guest-map-sweep");
+    // Separate lanes, so that no guest waits behind another guest's prefetch. A full lane drops requests: a prefetch is
+    // a hint, and a worker repeats a request to map.
+    private final Lane prefetcher = Background.shared().lane("guest-prefetch", 1, MAX_QUEUED);
+    private final Lane mapper = Background.shared().lane("guest-map", 1, MAX_QUEUED);
+    private final Lane sweeper = Background.shared().lane("guest-map-sweep");
 
-    /** Accessed only by the mapper's thread. */
+    /** Accessed only by the mapper. */
     private boolean failing;
 
     GuestChunks(DiskArrivals arrivals, MemoryTier memory, MappedChunks mapped) {
         this.arrivals = arrivals;
         this.memory = memory;
         this.mapped = mapped;
-        Daemons.every(sweeper, SWEEP_MS, "deleting unmapped chunks", this::sweep);
-    }
-
-    /** Requests may be dropped: a prefetch is a hint, and a worker repeats a request to map. */
-    private static ExecutorService droppingExecutor(String name) {
-        return new ThreadPoolExecutor(
-                1,
-                1,
-                0,
-                TimeUnit.SECONDS,
-                new LinkedBlockingQueue<>(MAX_QUEUED),
-                Daemons.named(name),
-                new ThreadPoolExecutor.DiscardPolicy());
+        sweeper.every(SWEEP_MS, "deleting unmapped chunks", this::sweep);
     }
 
     void prefetch(ChunkId root, int[] extents) {
-        prefetcher.execute(() -> fetchOrElse(root, extents, memory::load));
+        prefetcher.offer(() -> fetchOrElse(root, extents, memory::load));
     }
 
     void map(ChunkId root, int[] extents) {
-        mapper.execute(() -> fetchOrElse(root, extents, this::createFile));
+        mapper.offer(() -> fetchOrElse(root, extents, this::createFile));
     }
 
     /** Starts to fetch the chunks that the host lacks, and passes the others to {@code local}. */
@@ -100,8 +85,8 @@ final class GuestChunks implements AutoCloseable {
 
     @Override
     public void close() {
-        Daemons.finish(prefetcher, "prefetching for guests");
-        Daemons.finish(mapper, "mapping chunks for guests");
-        Daemons.finish(sweeper, "deleting unmapped chunks");
+        prefetcher.finish();
+        mapper.finish();
+        sweeper.finish();
     }
 }

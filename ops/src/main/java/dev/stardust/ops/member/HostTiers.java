@@ -14,7 +14,8 @@ import dev.stardust.chunk.tier.TierBalancer;
 import dev.stardust.chunk.tier.TierLimits;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.SharedMaps;
-import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.ops.resource.Tiers;
 import dev.stardust.vm.catalog.TierPin;
 import dev.stardust.vm.disk.MissedExtents;
@@ -26,10 +27,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -57,19 +54,12 @@ public final class HostTiers implements AutoCloseable {
     private final MemoryTier memory;
     private final TierBalancer balancer;
     private final PinnedChunks pinned;
-    private final ScheduledExecutorService mover = Daemons.one("tier-mover");
+    private final Lane mover = Background.shared().lane("tier-mover");
 
     /** Reports are only hints, so those that the node cannot keep up with are dropped. */
-    private final ExecutorService reports = new ThreadPoolExecutor(
-            1,
-            1,
-            0,
-            TimeUnit.SECONDS,
-            new LinkedBlockingQueue<>(MAX_QUEUED_REPORTS),
-            Daemons.named("tier-reads"),
-            new ThreadPoolExecutor.DiscardPolicy());
+    private final Lane reports = Background.shared().lane("tier-reads", 1, MAX_QUEUED_REPORTS);
 
-    // Accessed only by the mover's thread.
+    // Accessed only by the mover.
     private List<TierPin> pins = List.of();
     private long upkeepAtNs = System.nanoTime();
     private long passAtNs = System.nanoTime();
@@ -95,7 +85,7 @@ public final class HostTiers implements AutoCloseable {
 
     /** Starts to move chunks. The node must know the cluster state, which has the pins. */
     void start() {
-        Daemons.every(mover, TICK_MS, "moving chunks between tiers", this::tick);
+        mover.every(TICK_MS, "moving chunks between tiers", this::tick);
     }
 
     private void tick() {
@@ -138,7 +128,7 @@ public final class HostTiers implements AutoCloseable {
                         .toArray());
         MissedExtents.pass(
                 report,
-                (root, extents) -> reports.execute(() -> maps.find(root).ifPresent(map -> onReads(map, extents))));
+                (root, extents) -> reports.offer(() -> maps.find(root).ifPresent(map -> onReads(map, extents))));
     }
 
     private void onReads(ExtentMap map, int[] extents) {
@@ -212,7 +202,7 @@ public final class HostTiers implements AutoCloseable {
     public void close() {
         reports.shutdownNow();
         balancer.stop();
-        Daemons.finish(mover, "moving chunks between tiers");
+        mover.finish();
         try {
             balancer.saveHeat();
         } catch (IOException e) {

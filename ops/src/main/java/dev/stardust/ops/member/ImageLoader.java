@@ -7,8 +7,9 @@ import dev.stardust.chunk.distribution.ImageAddress;
 import dev.stardust.chunk.distribution.ImageChunks;
 import dev.stardust.chunk.distribution.Repository;
 import dev.stardust.chunk.distribution.Site;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.vm.catalog.ImageLoad;
 import dev.stardust.vm.catalog.Kind;
@@ -21,7 +22,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -36,13 +36,13 @@ public final class ImageLoader implements AutoCloseable {
     private static final long REPORT_INTERVAL_NS = TimeUnit.MINUTES.toNanos(10);
 
     private final Member member;
-    private final ScheduledExecutorService poller = Daemons.one("image-loads");
+    private final Lane poller = Background.shared().lane("image-loads");
     /** Guarded by this. */
     private final Map<ImageLoad, Load> running = new HashMap<>();
 
     ImageLoader(Member member) {
         this.member = member;
-        Daemons.every(poller, POLL_MS, "loading images", () -> reconcile(Map.of()));
+        poller.every(POLL_MS, "loading images", () -> reconcile(Map.of()));
     }
 
     /** Continues a download whose entry is in this node's view. Its chunks are available when this returns. */
@@ -62,7 +62,7 @@ public final class ImageLoader implements AutoCloseable {
                     load.offer(opened.get(entry));
                 }
                 if (isNew) {
-                    Daemons.named("image-load").newThread(load::run).start();
+                    Background.shared().run("image-load", load::run);
                 }
             }
         });

@@ -4,6 +4,8 @@ import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.ChunkPeers;
 import dev.stardust.chunk.s3.BucketTier;
 import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.membership.ClusterNode;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.membership.HostDirectory;
@@ -40,8 +42,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -68,7 +68,7 @@ public final class Member implements AutoCloseable {
     private final Credentials credentials;
     private final HostDirectory directory;
     private final Components components = new Components();
-    private final ExecutorService blocking;
+    private final Lane blocking = Background.shared().lane("node-io", BLOCKING_THREADS);
     private final Catalog catalog;
     private final Hosts hosts;
     private final HostLease lease;
@@ -91,12 +91,6 @@ public final class Member implements AutoCloseable {
         this.catalog = Catalog.of(registry);
         this.hosts = new Hosts(() -> node.system(), directory, new LegacyNodeProxies());
         this.lease = new HostLease(identity.hostId(), registry, catalog);
-        AtomicInteger number = new AtomicInteger();
-        this.blocking = Executors.newFixedThreadPool(BLOCKING_THREADS, r -> {
-            Thread t = new Thread(r, "node-io-" + number.incrementAndGet());
-            t.setDaemon(true);
-            return t;
-        });
     }
 
     /** Starts a node without TLS on a running Raft store. Blocks until the cluster sees the host as alive. */

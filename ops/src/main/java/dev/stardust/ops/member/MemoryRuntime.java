@@ -1,7 +1,8 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.ClusterMessage;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.scheduler.pressure.PressureHost;
 import dev.stardust.scheduler.pressure.PressureMonitor;
@@ -18,7 +19,6 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
@@ -80,9 +80,9 @@ public final class MemoryRuntime {
             pressure = components.add(
                     new PressureMonitor(host, meter, vms.starter().admission()));
         }
-        ScheduledExecutorService thread = Daemons.one("ksm");
-        components.add(thread::shutdownNow);
-        Daemons.every(thread, KSM_POLL_MS, "starting KSM", this::followKsmSetting);
+        Lane lane = Background.shared().lane("ksm");
+        components.add(lane::shutdownNow);
+        lane.every(KSM_POLL_MS, "starting KSM", this::followKsmSetting);
         components.add(new UsePublisher(
                 member.identity().hostId(), member.catalog(), member.hostDesk(), meter, this::shortage));
     }

@@ -1,7 +1,8 @@
 package dev.stardust.ops.member;
 
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.event.EventLog;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
@@ -10,7 +11,6 @@ import dev.stardust.vm.catalog.Picture;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -23,7 +23,7 @@ final class VoterReconciler implements AutoCloseable {
     private final RaftRegistry registry;
     private final Catalog catalog;
     private final EventLog events;
-    private final ScheduledExecutorService thread = Daemons.one("voters");
+    private final Lane lane = Background.shared().lane("voters");
     private final Map<String, Long> deadSinceNs = new HashMap<>();
     private final Map<IncompleteHost, Long> abandonedSinceNs = new HashMap<>();
 
@@ -31,7 +31,7 @@ final class VoterReconciler implements AutoCloseable {
         this.registry = registry;
         this.catalog = catalog;
         this.events = events;
-        Daemons.every(thread, POLL_MS, "checking the voters", this::reconcile);
+        lane.every(POLL_MS, "checking the voters", this::reconcile);
     }
 
     private void reconcile() {
@@ -78,6 +78,6 @@ final class VoterReconciler implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.shutdownNow();
+        lane.shutdownNow();
     }
 }

@@ -1,7 +1,8 @@
 package dev.stardust.ops.metrics;
 
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.metrics.Measurements;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.ops.api.Monitoring;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Member;
@@ -15,7 +16,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -36,12 +36,12 @@ public final class NodeMetrics implements Monitoring, Measurements.Listener {
     private final Supplier<Identity> identity;
     private final Supplier<Optional<Member>> member;
     private final List<GaugeCollector> collectors;
-    private final Executor threads = Executors.newCachedThreadPool(Daemons.named("metrics"));
+    private final Executor threads = Background.shared().executor("metrics");
     private final Queue<Consumer<Meters>> pending = new ConcurrentLinkedQueue<>();
     private final AtomicLong measurements = new AtomicLong();
 
-    /** The only thread that uses {@link #meters}. */
-    private final Executor registryThread = Daemons.one("metrics-registry");
+    /** Only its tasks use {@link #meters}. */
+    private final Lane registryLane = Background.shared().lane("metrics-registry");
 
     private Meters meters;
 
@@ -103,7 +103,7 @@ public final class NodeMetrics implements Monitoring, Measurements.Listener {
                                     .flatMap(group -> group.join().all().stream())
                                     .toList());
                         },
-                        registryThread);
+                        registryLane);
     }
 
     @Override
@@ -124,7 +124,7 @@ public final class NodeMetrics implements Monitoring, Measurements.Listener {
     private void enqueue(Consumer<Meters> measurement) {
         pending.add(measurement);
         if (measurements.incrementAndGet() % BATCH == 0) {
-            registryThread.execute(this::applyPending);
+            registryLane.execute(this::applyPending);
         }
     }
 

@@ -1,7 +1,7 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.JoinToken;
@@ -143,7 +143,7 @@ final class AuthorityInstaller {
         if (keys.stage().isBefore(stage)) {
             keys.adopt(authority, stage);
             envelope = null;
-            Daemons.named("secure").newThread(this::restartSession).start();
+            Background.shared().run("secure", this::restartSession);
         }
     }
 

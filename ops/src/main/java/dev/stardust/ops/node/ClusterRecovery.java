@@ -1,8 +1,9 @@
 package dev.stardust.ops.node;
 
 import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
@@ -27,7 +28,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.slf4j.Logger;
@@ -48,7 +48,7 @@ final class ClusterRecovery implements AutoCloseable {
     private final ClusterSession session;
     private final NodeKeys keys;
     private final Peers peers;
-    private final ScheduledExecutorService thread = Daemons.one("rejoin");
+    private final Lane lane = Background.shared().lane("rejoin");
 
     /**
      * The API address of a member that has announced a recovery, or null. This node's cluster state may not know that
@@ -65,7 +65,7 @@ final class ClusterRecovery implements AutoCloseable {
 
     /** Starts polling unreachable hosts, to detect a recovery that happened without this node. */
     void watch() {
-        Daemons.every(thread, POLL_MS, "checking for a recovered cluster", () -> FileWork.done(this::poll));
+        lane.every(POLL_MS, "checking for a recovered cluster", () -> FileWork.done(this::poll));
     }
 
     private Void poll() throws IOException {
@@ -117,8 +117,7 @@ final class ClusterRecovery implements AutoCloseable {
     /** Prepares to join the cluster state that another node is about to create. */
     void expect(String member) throws IOException {
         announced = member;
-        CompletableFuture.delayedExecutor(JOINED_WITHIN_NS, TimeUnit.NANOSECONDS)
-                .execute(() -> announced = null);
+        Background.shared().after("rejoin", TimeUnit.NANOSECONDS.toMillis(JOINED_WITHIN_NS), () -> announced = null);
         session.stopAndAwaitRecovery();
     }
 
@@ -343,6 +342,6 @@ final class ClusterRecovery implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.shutdownNow();
+        lane.shutdownNow();
     }
 }

@@ -2,6 +2,7 @@ package dev.stardust.ops.node;
 
 import dev.stardust.chunk.file.DamagedFileException;
 import dev.stardust.chunk.http.Proxies;
+import dev.stardust.cluster.background.ShutdownHook;
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -73,20 +74,17 @@ public final class NodeMain {
         ApiServer api = new ApiServer(service.routes(), service.door(), metrics);
         api.start(settings.bind(), settings.portBase());
         NodeAddressFile.write(settings.data(), settings.bind() + ":" + settings.portBase());
-        Thread end = new Thread(
-                () -> {
-                    shuttingDown = true;
-                    LOG.info("node {} is stopping; its VMs keep running", identity.hostId());
-                    api.close();
-                    service.close();
-                    try {
-                        lock.close();
-                    } catch (IOException e) {
-                        LOG.warn("cannot release the lock on the data directory", e);
-                    }
-                },
-                "node-end");
-        Runtime.getRuntime().addShutdownHook(end);
+        ShutdownHook.add("node-end", () -> {
+            shuttingDown = true;
+            LOG.info("node {} is stopping; its VMs keep running", identity.hostId());
+            api.close();
+            service.close();
+            try {
+                lock.close();
+            } catch (IOException e) {
+                LOG.warn("cannot release the lock on the data directory", e);
+            }
+        });
         LOG.info("node {} listens on {}:{}", identity.hostId(), settings.bind(), settings.portBase());
         service.startIfMember();
         service.awaitLeft();

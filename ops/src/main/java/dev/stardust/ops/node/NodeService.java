@@ -1,7 +1,7 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.Credentials;
@@ -282,19 +282,17 @@ final class NodeService implements AutoCloseable {
 
     static <T> CompletionStage<T> runInBackground(Work<T> work) {
         CompletableFuture<T> done = new CompletableFuture<>();
-        Daemons.named("cluster-change")
-                .newThread(() -> {
-                    try {
-                        done.complete(work.run());
-                    } catch (IOException | RuntimeException | Error e) {
-                        // Includes errors such as a missing class: the client would otherwise wait forever.
-                        done.completeExceptionally(e);
-                    } catch (InterruptedException e) {
-                        Thread.currentThread().interrupt();
-                        done.completeExceptionally(e);
-                    }
-                })
-                .start();
+        Background.shared().run("cluster-change", () -> {
+            try {
+                done.complete(work.run());
+            } catch (IOException | RuntimeException | Error e) {
+                // Includes errors such as a missing class: the client would otherwise wait forever.
+                done.completeExceptionally(e);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                done.completeExceptionally(e);
+            }
+        });
         return done;
     }
 

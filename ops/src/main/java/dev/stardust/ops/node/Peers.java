@@ -1,6 +1,6 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.resource.Clusters;
@@ -60,7 +60,6 @@ record Peers(ClusterSession seat, NodeKeys keys) {
 
     /** Runs a request on its own thread, so that a slow host does not delay the others. */
     static <T> CompletableFuture<T> inOwnThread(Supplier<T> question) {
-        return CompletableFuture.supplyAsync(
-                question, task -> Daemons.named("peer").newThread(task).start());
+        return CompletableFuture.supplyAsync(question, Background.shared().executor("peer"));
     }
 }

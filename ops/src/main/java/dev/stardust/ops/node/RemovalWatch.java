@@ -1,9 +1,9 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.vm.catalog.Picture;
 import java.util.List;
-import java.util.concurrent.ScheduledExecutorService;
 
 /**
  * Asks the other hosts, while a node starts, whether it was removed from the cluster. Its own copy of the cluster state
@@ -14,12 +14,12 @@ final class RemovalWatch implements AutoCloseable {
 
     private final ClusterSession session;
     private final Peers peers;
-    private final ScheduledExecutorService thread = Daemons.one("removal");
+    private final Lane lane = Background.shared().lane("removal");
 
     RemovalWatch(ClusterSession seat, NodeKeys keys) {
         this.session = seat;
         peers = new Peers(seat, keys);
-        Daemons.every(thread, POLL_MS, "checking whether this host was removed", this::poll);
+        lane.every(POLL_MS, "checking whether this host was removed", this::poll);
     }
 
     private void poll() {
@@ -34,6 +34,6 @@ final class RemovalWatch implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.shutdown();
+        lane.shutdown();
     }
 }

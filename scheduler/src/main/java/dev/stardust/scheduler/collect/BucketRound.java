@@ -6,14 +6,14 @@ import dev.stardust.chunk.s3.BucketState;
 import dev.stardust.chunk.s3.BucketTier;
 import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.chunk.store.Root;
-import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.concurrent.ScheduledExecutorService;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -24,7 +24,7 @@ final class BucketRound implements AutoCloseable {
 
     private final String id;
     private final BucketTier buckets;
-    private final ScheduledExecutorService renewals = Daemons.one("bucket-fence");
+    private final Lane renewals = Background.shared().lane("bucket-fence");
     private BucketCollection collection;
 
     BucketRound(String id, BucketTier buckets) {
@@ -34,7 +34,7 @@ final class BucketRound implements AutoCloseable {
 
     /** See {@link BucketCollection#begin}. */
     void begin(Runnable awaitWriters) throws IOException {
-        Daemons.every(renewals, BucketState.FENCE_TTL_MS / RENEWALS_PER_TTL, "renewing the bucket fence", () -> {
+        renewals.every(BucketState.FENCE_TTL_MS / RENEWALS_PER_TTL, "renewing the bucket fence", () -> {
             try {
                 buckets.state().renew(id);
             } catch (IOException e) {

@@ -2,12 +2,13 @@ package dev.stardust.scheduler.collect;
 
 import dev.stardust.chunk.s3.BucketState;
 import dev.stardust.chunk.s3.BucketTier;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.registry.WatchEvent;
@@ -29,7 +30,6 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -59,7 +59,7 @@ public final class Collector implements AutoCloseable {
     private final HostCollection local;
     private final BucketTier buckets;
     private final Registry.Watch watch;
-    private final ScheduledExecutorService thread = Daemons.one("collector");
+    private final Lane lane = Background.shared().lane("collector");
 
     /** Initially true, because a new leader does not know what was removed earlier. */
     private volatile boolean removed = true;
@@ -103,7 +103,7 @@ public final class Collector implements AutoCloseable {
                 encryptionWaits = true;
             }
         });
-        Daemons.every(thread, CHECK_INTERVAL_MS, "garbage collection", this::collectIfDue);
+        lane.every(CHECK_INTERVAL_MS, "garbage collection", this::collectIfDue);
     }
 
     private void collectIfDue() {
@@ -128,7 +128,7 @@ public final class Collector implements AutoCloseable {
             collect(afterMs);
         } catch (RuntimeException e) {
             removed = true;
-            if (!thread.isShutdown()) {
+            if (!lane.isShutdown()) {
                 LOG.info("garbage collection failed: {}", Causes.text(e));
                 events.add("cluster", "", "garbage collection failed: " + Causes.text(e));
             }
@@ -330,6 +330,6 @@ public final class Collector implements AutoCloseable {
     @Override
     public void close() {
         watch.close();
-        thread.shutdownNow();
+        lane.shutdownNow();
     }
 }

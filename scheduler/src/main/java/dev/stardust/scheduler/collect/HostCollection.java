@@ -5,10 +5,11 @@ import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.chunk.store.Marking;
 import dev.stardust.chunk.store.Root;
 import dev.stardust.chunk.store.SweepReport;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.WatchEvent;
@@ -21,7 +22,6 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutorService;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
@@ -80,8 +80,8 @@ public final class HostCollection implements AutoCloseable {
     private final Registry registry;
     private final ChunkNode chunks;
     private final Path data;
-    private final ExecutorService thread = Daemons.one("collection");
-    private final ExecutorService freeing = Daemons.one("collection-free");
+    private final Lane lane = Background.shared().lane("collection");
+    private final Lane freeing = Background.shared().lane("collection-free");
 
     /** Written only by {@code thread}. */
     private volatile Run run;
@@ -171,7 +171,7 @@ public final class HostCollection implements AutoCloseable {
     /** Returns the actor that executes the steps. */
     public Behavior<Step> behavior() {
         return Behaviors.receiveMessage(step -> {
-            thread.execute(() -> step.replyTo().tell(answer(step)));
+            lane.execute(() -> step.replyTo().tell(answer(step)));
             return Behaviors.same();
         });
     }
@@ -246,7 +246,7 @@ public final class HostCollection implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.shutdownNow();
+        lane.shutdownNow();
         freeing.shutdownNow();
     }
 }

@@ -1,10 +1,11 @@
 package dev.stardust.scheduler.host;
 
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.scheduler.placement.GuardPlan;
@@ -27,8 +28,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -55,7 +54,7 @@ public final class Caretaker implements AutoCloseable {
     private final HostDesk hosts;
     private final EventLog events;
     private final Function<VmEntry, CompletionStage<VmEntry>> growDisks;
-    private final ScheduledExecutorService thread = Daemons.one("caretaker");
+    private final Lane lane = Background.shared().lane("caretaker");
 
     /** The VMs with an action in progress. */
     private final Set<String> busy = ConcurrentHashMap.newKeySet();
@@ -87,7 +86,7 @@ public final class Caretaker implements AutoCloseable {
         this.catalog = catalog;
         this.hosts = hosts;
         this.events = events;
-        Daemons.every(thread, CHECK_INTERVAL_MS, "reconciling this host's VMs", this::reconcile);
+        lane.every(CHECK_INTERVAL_MS, "reconciling this host's VMs", this::reconcile);
     }
 
     @SuppressWarnings("ReferenceEquality") // Each change creates a new Picture.
@@ -253,8 +252,7 @@ public final class Caretaker implements AutoCloseable {
                             busy.remove(vm);
                         } else {
                             LOG.info("cannot reconcile VM {}, will retry: {}", vm, Causes.text(failure));
-                            CompletableFuture.delayedExecutor(RETRY_DELAY.toMillis(), TimeUnit.MILLISECONDS)
-                                    .execute(() -> busy.remove(vm));
+                            lane.after(RETRY_DELAY.toMillis(), () -> busy.remove(vm));
                         }
                     });
         }
@@ -262,6 +260,6 @@ public final class Caretaker implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.shutdownNow();
+        lane.shutdownNow();
     }
 }

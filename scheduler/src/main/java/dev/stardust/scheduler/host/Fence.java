@@ -1,6 +1,7 @@
 package dev.stardust.scheduler.host;
 
-import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.hypervisor.libc.DeadManTimer;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.scheduler.placement.FenceCore;
@@ -11,7 +12,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.IntSupplier;
@@ -37,7 +37,7 @@ public final class Fence implements AutoCloseable {
     private final Catalog catalog;
     private final Workers workers;
     private final FenceCore core = new FenceCore();
-    private final ScheduledExecutorService thread = Daemons.one("fence");
+    private final Lane lane = Background.dedicatedLane("fence");
     private volatile boolean closing;
     private volatile long disarmedUntilNs;
 
@@ -58,8 +58,7 @@ public final class Fence implements AutoCloseable {
 
     /** Starts arming the fence whenever a failover is possible, and disarming it otherwise. */
     public void watch(IntSupplier voters) {
-        Daemons.every(
-                thread,
+        lane.every(
                 CHECK_INTERVAL_MS,
                 "updating the failover fence",
                 () -> update(nowNs() > disarmedUntilNs
@@ -76,7 +75,7 @@ public final class Fence implements AutoCloseable {
     /** Disarms the fence for {@code time}, for a planned outage of the majority. */
     public CompletionStage<Void> rest(Duration time) {
         disarmedUntilNs = nowNs() + time.toNanos();
-        return CompletableFuture.runAsync(() -> update(false), thread);
+        return CompletableFuture.runAsync(() -> update(false), lane);
     }
 
     synchronized boolean isArmed() {
@@ -118,7 +117,7 @@ public final class Fence implements AutoCloseable {
     @Override
     public void close() {
         closing = true;
-        thread.shutdownNow();
+        lane.shutdownNow();
         try {
             if (isArmed()) {
                 write(false).toCompletableFuture().get(CLOSE_S, TimeUnit.SECONDS);

@@ -1,7 +1,8 @@
 package dev.stardust.scheduler.pressure;
 
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.memory.Admission;
@@ -11,7 +12,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,7 +37,7 @@ public final class PressureMonitor implements AutoCloseable {
     private final SystemMemory system = new SystemMemory(Path.of("/"));
     private final PressureCore core = new PressureCore();
     private final GuestSurvey survey;
-    private final ScheduledExecutorService thread = Daemons.one("memory-pressure");
+    private final Lane lane = Background.shared().lane("memory-pressure");
     private final long startNs = System.nanoTime();
     private volatile String shortage = "";
 
@@ -46,7 +46,7 @@ public final class PressureMonitor implements AutoCloseable {
         this.meter = meter;
         this.admission = admission;
         survey = new GuestSurvey(host);
-        thread.execute(this::run);
+        lane.execute(this::run);
     }
 
     /** Returns why the host refuses new VMs, or an empty text. */
@@ -61,7 +61,7 @@ public final class PressureMonitor implements AutoCloseable {
         } catch (IOException | RuntimeException e) {
             LOG.info("checking for memory pressure failed, will retry: {}", Causes.text(e));
         }
-        var unused = thread.schedule(this::run, delayMs, TimeUnit.MILLISECONDS);
+        lane.after(delayMs, this::run);
     }
 
     /** Returns the time until the next look. */
@@ -103,7 +103,7 @@ public final class PressureMonitor implements AutoCloseable {
                             }
                             core.finished(nowMs(), step, failure == null);
                         },
-                        thread);
+                        lane);
     }
 
     private void announce(String now) {
@@ -125,6 +125,6 @@ public final class PressureMonitor implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.shutdownNow();
+        lane.shutdownNow();
     }
 }

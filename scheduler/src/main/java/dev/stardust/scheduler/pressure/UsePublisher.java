@@ -1,6 +1,7 @@
 package dev.stardust.scheduler.pressure;
 
-import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.LeaseKeeper;
@@ -16,7 +17,6 @@ import dev.stardust.vm.memory.MemoryMeter;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Supplier;
 
 /** Keeps a host's {@link MemoryUseEntry} current. Without overcommit, the entry exists only during a shortage. */
@@ -28,7 +28,7 @@ public final class UsePublisher implements AutoCloseable {
     private final HostDesk desk;
     private final MemoryMeter meter;
     private final Supplier<String> shortage;
-    private final ScheduledExecutorService thread = Daemons.one("memory-use");
+    private final Lane lane = Background.shared().lane("memory-use");
 
     /** @param shortage returns why the host refuses VMs, or an empty text */
     public UsePublisher(String host, Catalog catalog, HostDesk desk, MemoryMeter meter, Supplier<String> shortage) {
@@ -37,7 +37,7 @@ public final class UsePublisher implements AutoCloseable {
         this.desk = desk;
         this.meter = meter;
         this.shortage = shortage;
-        Daemons.every(thread, POLL_MS, "reporting memory use", this::poll);
+        lane.every(POLL_MS, "reporting memory use", this::poll);
     }
 
     private void poll() {
@@ -69,6 +69,6 @@ public final class UsePublisher implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.shutdownNow();
+        lane.shutdownNow();
     }
 }

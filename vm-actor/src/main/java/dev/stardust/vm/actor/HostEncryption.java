@@ -4,8 +4,9 @@ import dev.stardust.chunk.crypto.Keyring;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.volume.DeltaEncryption;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.vm.disk.DiskOps;
 import dev.stardust.vm.disk.Outbox;
 import dev.stardust.vm.disk.OutboxFile;
@@ -21,8 +22,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -43,7 +42,7 @@ public final class HostEncryption implements AutoCloseable {
     private final Path data;
     private final ChunkStore store;
     private final Workers workers;
-    private final Thread thread = Daemons.named("encryption").newThread(this::run);
+    private final Lane lane = Background.shared().lane("encryption");
     private volatile boolean closed;
     private volatile String problem;
 
@@ -57,7 +56,7 @@ public final class HostEncryption implements AutoCloseable {
     public static HostEncryption start(Path data, ChunkStore store, Workers workers) {
         HostEncryption encryption = new HostEncryption(data, store, workers);
         encryption.problem = attempt(encryption::encryptStore).orElse(null);
-        encryption.thread.start();
+        encryption.lane.execute(encryption::pass);
         return encryption;
     }
 
@@ -102,28 +101,27 @@ public final class HostEncryption implements AutoCloseable {
         }
     }
 
-    private void run() {
-        while (!closed) {
-            List<Path> files = new ArrayList<>();
-            List<String> failures = new ArrayList<>();
-            attempt(this::encryptStore).ifPresent(failures::add);
-            attempt(() -> files.addAll(plainFiles())).ifPresent(failures::add);
-            if (files.isEmpty() && failures.isEmpty()) {
-                problem = null;
-                return;
-            }
-            for (RemoteMachine machine : workers.machines()) {
-                attempt(() -> encryptInWorker(machine)).ifPresent(failures::add);
-            }
-            for (Path file : files) {
-                attempt(() -> encryptUnused(file)).ifPresent(failures::add);
-            }
-            if (!failures.isEmpty() && !failures.get(0).equals(problem) && !closed) {
-                LOG.warn("cannot encrypt all data yet, will retry: {}", failures.get(0));
-            }
-            problem = failures.isEmpty() ? null : failures.get(0);
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(failures.isEmpty() ? PAUSE_MS : RETRY_MS));
+    /** Makes one attempt on everything that is still plain, and schedules the next. */
+    private void pass() {
+        List<Path> files = new ArrayList<>();
+        List<String> failures = new ArrayList<>();
+        attempt(this::encryptStore).ifPresent(failures::add);
+        attempt(() -> files.addAll(plainFiles())).ifPresent(failures::add);
+        if (files.isEmpty() && failures.isEmpty()) {
+            problem = null;
+            return;
         }
+        for (RemoteMachine machine : workers.machines()) {
+            attempt(() -> encryptInWorker(machine)).ifPresent(failures::add);
+        }
+        for (Path file : files) {
+            attempt(() -> encryptUnused(file)).ifPresent(failures::add);
+        }
+        if (!failures.isEmpty() && !failures.get(0).equals(problem) && !closed) {
+            LOG.warn("cannot encrypt all data yet, will retry: {}", failures.get(0));
+        }
+        problem = failures.isEmpty() ? null : failures.get(0);
+        lane.after(failures.isEmpty() ? PAUSE_MS : RETRY_MS, this::pass);
     }
 
     private static Optional<String> attempt(BlockingTasks.Step step) {
@@ -172,11 +170,6 @@ public final class HostEncryption implements AutoCloseable {
     @Override
     public void close() {
         closed = true;
-        LockSupport.unpark(thread);
-        try {
-            thread.join(TIMEOUT.toMillis());
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        lane.shutdownAndWait(TIMEOUT.toMillis());
     }
 }

@@ -3,8 +3,9 @@ package dev.stardust.vm.actor;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.crypto.Keyring;
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.registry.Entry;
 import dev.stardust.cluster.registry.Registry;
 import dev.stardust.vm.catalog.Catalog;
@@ -38,8 +39,6 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -89,7 +88,7 @@ public final class LeftMemories implements AutoCloseable {
     /** The files that workers of other VMs have had access to, and could still write to. */
     private final Set<Path> lent = new HashSet<>();
 
-    private final ScheduledExecutorService cleaner = Daemons.one("left-memories");
+    private final Lane cleaner = Background.shared().lane("left-memories");
 
     /** Opens the cache in that data directory. */
     public LeftMemories(Path data, Registry registry, Catalog catalog, LocalVmHost host) {
@@ -99,7 +98,7 @@ public final class LeftMemories implements AutoCloseable {
         this.registry = registry;
         this.catalog = catalog;
         this.host = host;
-        Daemons.every(cleaner, CLEANUP_INTERVAL_MS, "cleaning the migration page cache", () -> {
+        cleaner.every(CLEANUP_INTERVAL_MS, "cleaning the migration page cache", () -> {
             try {
                 evict();
             } catch (IOException e) {
@@ -222,7 +221,7 @@ public final class LeftMemories implements AutoCloseable {
         lent.remove(kept);
         evict();
         if (canMap(vm)) {
-            var unused = cleaner.schedule(() -> sync(kept), SYNC_AFTER_MS, TimeUnit.MILLISECONDS);
+            cleaner.after(SYNC_AFTER_MS, () -> sync(kept));
         }
         return kept;
     }

@@ -6,6 +6,8 @@ import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.Supply;
 import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Collection;
@@ -14,8 +16,6 @@ import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -31,11 +31,7 @@ public final class BundleSupply implements Supply, AutoCloseable {
     private final Set<ChunkId> needed;
     private final Set<ChunkId> unread = ConcurrentHashMap.newKeySet();
     private volatile IOException failure;
-    private final ExecutorService readers = Executors.newFixedThreadPool(THREADS, task -> {
-        Thread thread = new Thread(task, "bundle-supply");
-        thread.setDaemon(true);
-        return thread;
-    });
+    private final Lane readers = Background.shared().lane("bundle-supply", THREADS);
 
     /** Reads the manifests. Chunks become available after {@link #offer}. */
     public BundleSupply(BundleContents contents, PackedVm vm, ChunkNode node) throws IOException {

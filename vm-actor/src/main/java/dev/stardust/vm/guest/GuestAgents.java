@@ -1,5 +1,6 @@
 package dev.stardust.vm.guest;
 
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.agent.AgentException;
 import dev.stardust.vm.agent.Execution;
@@ -22,7 +23,6 @@ import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
@@ -56,7 +56,7 @@ public final class GuestAgents {
 
     private final Path vmsDir;
     private final BootListener boots;
-    private final Executor loop;
+    private final Lane loop;
     private final Executor threads;
     private final LongSupplier clockMs;
     private volatile BiConsumer<String, GuestAgent> onSetUp = (vm, agent) -> {};
@@ -80,11 +80,11 @@ public final class GuestAgents {
      * Creates a manager without connections.
      *
      * @param boots is notified when an agent responds for the first time
-     * @param loop the single thread that owns all state
+     * @param loop the serial lane that owns all state
      * @param threads executor for blocking file and socket calls
      * @param clockMs a monotonic clock
      */
-    GuestAgents(Path vmsDir, BootListener boots, Executor loop, Executor threads, LongSupplier clockMs) {
+    GuestAgents(Path vmsDir, BootListener boots, Lane loop, Executor threads, LongSupplier clockMs) {
         this.vmsDir = vmsDir;
         this.boots = boots;
         this.loop = loop;
@@ -491,7 +491,7 @@ public final class GuestAgents {
     }
 
     private void later(long delayMs, Runnable task) {
-        CompletableFuture.delayedExecutor(delayMs, TimeUnit.MILLISECONDS, loop).execute(task);
+        loop.after(delayMs, task);
     }
 
     private long now() {

@@ -1,14 +1,12 @@
 package dev.stardust.vm.guest;
 
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.vm.agent.GuestCommand;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Future;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
@@ -27,7 +25,7 @@ public final class GuestSessions {
     private final GuestAgents agents;
     private final LongSupplier clockMs;
     private final Map<String, Entry> sessions = new HashMap<>();
-    private final Future<?> sweeping;
+    private final Lane.Scheduled sweeping;
 
     private static final class Entry {
         private final String vm;
@@ -40,10 +38,10 @@ public final class GuestSessions {
         }
     }
 
-    GuestSessions(GuestAgents agents, ScheduledExecutorService loop, LongSupplier clockMs) {
+    GuestSessions(GuestAgents agents, Lane loop, LongSupplier clockMs) {
         this.agents = agents;
         this.clockMs = clockMs;
-        sweeping = loop.scheduleWithFixedDelay(this::closeIdle, SWEEP_MS, SWEEP_MS, TimeUnit.MILLISECONDS);
+        sweeping = loop.every(SWEEP_MS, "closing idle sessions", this::closeIdle);
     }
 
     /**
@@ -145,7 +143,7 @@ public final class GuestSessions {
 
     /** Closes all sessions. */
     void close() {
-        sweeping.cancel(false);
+        sweeping.cancel();
         List<GuestSession> all;
         synchronized (this) {
             all = sessions.values().stream().map(entry -> entry.session).toList();

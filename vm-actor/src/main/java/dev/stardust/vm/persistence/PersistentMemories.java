@@ -3,9 +3,10 @@ package dev.stardust.vm.persistence;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.DurableFolder;
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.KeyWrapper;
 import dev.stardust.vm.catalog.MemoryEntry;
@@ -35,8 +36,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.stream.Stream;
@@ -56,7 +55,7 @@ public final class PersistentMemories implements AutoCloseable {
     private final Map<String, StoredSave> replacements = new ConcurrentHashMap<>();
 
     /** Not the node's bounded pool: these threads wait for workers and for the cluster. */
-    private final ExecutorService threads = Executors.newCachedThreadPool(Daemons.named("persistent-memory"));
+    private final Lane threads = Background.shared().lane("persistent-memory", Lane.UNLIMITED);
 
     public PersistentMemories(MemoryHost host) {
         this.host = host;

@@ -1,5 +1,6 @@
 package dev.stardust.vm.qemu;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.vm.network.PortForward;
 import java.util.ArrayList;
@@ -48,10 +49,7 @@ final class PortForwards {
         if (rules.isEmpty()) {
             return;
         }
-        Thread thread =
-                new Thread(() -> keepTrying(rules), "ports-" + spec.machine().name());
-        thread.setDaemon(true);
-        thread.start();
+        Background.shared().run("ports-" + spec.machine().name(), () -> keepTrying(rules));
     }
 
     private void keepTrying(List<String> rules) {

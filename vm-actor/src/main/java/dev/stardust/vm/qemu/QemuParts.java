@@ -1,6 +1,7 @@
 package dev.stardust.vm.qemu;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.hypervisor.console.ConsoleBackend;
 import dev.stardust.hypervisor.console.ConsoleServer;
 import dev.stardust.hypervisor.console.ThreadedConsole;
@@ -158,7 +159,7 @@ final class QemuParts {
                         throw new UncheckedIOException(e.getMessage(), e);
                     }
                 },
-                work -> new Thread(work, "start-" + spec.machine().name()).start());
+                Background.shared().executor("start-" + spec.machine().name()));
     }
 
     private void awaitStart() {

@@ -3,6 +3,7 @@ package dev.stardust.vm.qemu;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.hypervisor.machine.MachineException;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
@@ -85,7 +86,7 @@ final class StateStream implements AutoCloseable {
                             throw new MachineException(e.getMessage(), e);
                         }
                     },
-                    work -> new Thread(work, "state").start());
+                    Background.shared().executor("state"));
             try {
                 meanwhile.accept(state);
             } finally {

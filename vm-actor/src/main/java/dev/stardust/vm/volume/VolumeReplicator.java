@@ -10,9 +10,10 @@ import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.ManifestVolume;
 import dev.stardust.chunk.volume.Sealer;
 import dev.stardust.chunk.volume.WriteBatch;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.vm.catalog.Catalog;
@@ -36,9 +37,6 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
@@ -73,8 +71,8 @@ public final class VolumeReplicator implements AutoCloseable {
     private final HostVolumes volumes;
     private final Function<VolumeMount, CompletionStage<String>> snapshot;
     private final Path temporary;
-    private final ExecutorService threads = Executors.newCachedThreadPool(Daemons.named("replicas"));
-    private final ScheduledExecutorService clock = Daemons.one("replicas-clock");
+    private final Lane threads = Background.shared().lane("replicas", Lane.UNLIMITED);
+    private final Lane clock = Background.shared().lane("replicas-clock");
 
     /** The replicated volumes that VMs on this host write to, by name. */
     private final Map<String, Replication> replications = new ConcurrentHashMap<>();
@@ -113,7 +111,7 @@ public final class VolumeReplicator implements AutoCloseable {
         this.volumes = volumes;
         this.snapshot = snapshot;
         this.temporary = temporary;
-        Daemons.every(clock, POLL_INTERVAL_MS, "replicating volumes", this::poll);
+        clock.every(POLL_INTERVAL_MS, "replicating volumes", this::poll);
     }
 
     private static Stream<VolumeMount> written(ResolvedSpec vm) {

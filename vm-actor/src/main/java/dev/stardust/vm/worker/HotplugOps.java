@@ -1,7 +1,7 @@
 package dev.stardust.vm.worker;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.hypervisor.machine.MachineLayout;
 import java.util.List;
 import java.util.Map;
@@ -62,6 +62,6 @@ public final class HotplugOps {
                         return WorkerCodec.toTree(vm.changer().status(vm));
                     }
                 },
-                task -> Daemons.named("hotplug").newThread(task).start());
+                Background.shared().executor("hotplug"));
     }
 }

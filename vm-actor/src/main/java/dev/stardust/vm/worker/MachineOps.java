@@ -5,6 +5,8 @@ import static dev.stardust.vm.worker.WorkerCodec.toTree;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.hypervisor.machine.DeviceReport;
 import dev.stardust.hypervisor.machine.Machine;
 import dev.stardust.hypervisor.machine.MachineListener;
@@ -20,8 +22,6 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
@@ -38,12 +38,8 @@ final class MachineOps implements AutoCloseable {
     private final EventSink events;
     private final Map<String, Function<JsonNode, CompletionStage<JsonNode>>> own;
 
-    /** Creating a machine opens files and loads memory, so it runs on its own thread. */
-    private final ExecutorService builder = Executors.newSingleThreadExecutor(task -> {
-        Thread thread = new Thread(null, task, "builder", 512 << 10);
-        thread.setDaemon(true);
-        return thread;
-    });
+    /** Creating a machine opens files and loads memory, so it runs on its own lane. */
+    private final Lane builder = Background.shared().lane("builder");
 
     MachineOps(MachineTable table, MachineFactory factory, Map<String, WorkerOp> extensions, EventSink events) {
         this.table = table;

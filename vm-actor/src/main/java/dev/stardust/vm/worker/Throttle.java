@@ -1,7 +1,7 @@
 package dev.stardust.vm.worker;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.cluster.protocol.Daemons;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.hypervisor.machine.ExtensibleMachine;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import java.time.Duration;
@@ -35,22 +35,20 @@ public final class Throttle {
     static CompletionStage<JsonNode> perform(HostedMachine vm) {
         ExtensibleMachine machine = vm.machineAs(ExtensibleMachine.class);
         CompletableFuture<JsonNode> stopped = new CompletableFuture<>();
-        Daemons.named("throttle")
-                .newThread(() -> {
-                    try {
-                        machine.whilePaused(() -> {
-                            stopped.complete(WorkerCodec.emptyBody());
-                            long untilNs = System.nanoTime() + STOP_NS;
-                            while (machine.statusNow().phase() == MachineStatus.Phase.RUNNING
-                                    && System.nanoTime() - untilNs < 0) {
-                                LockSupport.parkNanos(untilNs - System.nanoTime());
-                            }
-                        });
-                    } catch (RuntimeException e) {
-                        stopped.completeExceptionally(e);
+        Background.shared().run("throttle", () -> {
+            try {
+                machine.whilePaused(() -> {
+                    stopped.complete(WorkerCodec.emptyBody());
+                    long untilNs = System.nanoTime() + STOP_NS;
+                    while (machine.statusNow().phase() == MachineStatus.Phase.RUNNING
+                            && System.nanoTime() - untilNs < 0) {
+                        LockSupport.parkNanos(untilNs - System.nanoTime());
                     }
-                })
-                .start();
+                });
+            } catch (RuntimeException e) {
+                stopped.completeExceptionally(e);
+            }
+        });
         return stopped;
     }
 }

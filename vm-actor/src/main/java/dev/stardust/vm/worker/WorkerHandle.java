@@ -2,6 +2,7 @@ package dev.stardust.vm.worker;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.crypto.Keyring;
+import dev.stardust.cluster.background.Lane;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -31,7 +32,7 @@ final class WorkerHandle {
 
     private final Path folder;
     private final WorkerSettings settings;
-    private final WorkersLoop loop;
+    private final Lane loop;
     private final Observer observer;
     private final RunningWorker process;
     private volatile WorkerClient client;
@@ -41,7 +42,7 @@ final class WorkerHandle {
     private long retryMs = FIRST_RETRY_MS;
     private CompletableFuture<?> keySent;
 
-    WorkerHandle(Path folder, WorkerSettings settings, WorkersLoop loop, Observer observer, RunningWorker process) {
+    WorkerHandle(Path folder, WorkerSettings settings, Lane loop, Observer observer, RunningWorker process) {
         this.folder = folder;
         this.settings = settings;
         this.loop = loop;
@@ -117,7 +118,7 @@ final class WorkerHandle {
             retryLater();
             return;
         }
-        WorkersLoop.logFailure(made[0].request(
+        Workers.logFailure(made[0].request(
                         Protocol.HELLO,
                         new Protocol.Hello(protocolVersion, settings.nodeId(), settings.clusterUuid()),
                         settings.requestTimeout())
@@ -178,7 +179,7 @@ final class WorkerHandle {
     }
 
     private void retryLater() {
-        loop.later(Duration.ofMillis(retryMs), this::connect);
+        loop.after(retryMs, this::connect);
         retryMs = Math.min(LAST_RETRY_MS, retryMs + retryMs / 4);
     }
 

@@ -1,5 +1,7 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.hypervisor.libc.DeadManTimer;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.vm.layout.DataLayout;
@@ -48,7 +50,7 @@ public final class Workers implements AutoCloseable {
     private final SecureRandom random = new SecureRandom();
     final Map<String, WorkerSlot> slots = new HashMap<>();
     final Map<String, RemoteMachine> machines = new ConcurrentHashMap<>();
-    private final WorkersLoop loop = new WorkersLoop();
+    private final Lane loop = Background.shared().lane("workers");
     final WorkerFence fence = new WorkerFence();
     final String build;
     volatile boolean closing;
@@ -132,7 +134,7 @@ public final class Workers implements AutoCloseable {
             if (!strict && !hasCapacity(slot)) {
                 preStartWorker(use);
             } else if (use.takesSpare()) {
-                loop.later(SPARE_DELAY, () -> preStartWorker(use));
+                loop.after(SPARE_DELAY.toMillis(), () -> preStartWorker(use));
             }
             return permitted(slot, permit)
                     .thenCompose(ready -> slot.handle.request(op, spec))
@@ -261,7 +263,7 @@ public final class Workers implements AutoCloseable {
     }
 
     private void killIfItHangs(WorkerSlot slot, CompletableFuture<Void> asked) {
-        loop.later(HANG_CHECK_INTERVAL, () -> {
+        loop.after(HANG_CHECK_INTERVAL.toMillis(), () -> {
             if (!asked.isDone() && slot.mayHang) {
                 slot.ending = true;
                 slot.killed = true;
@@ -351,7 +353,7 @@ public final class Workers implements AutoCloseable {
                         || SpareDirectory.swapInto(spare.handle.folder(), use.only())) {
                     return spare;
                 }
-                WorkersLoop.logFailure(shutDownWorker(spare, true));
+                logFailure(shutDownWorker(spare, true));
             }
         }
         return spawn(use);
@@ -367,7 +369,7 @@ public final class Workers implements AutoCloseable {
         if (!closing && spareFor(like).isEmpty()) {
             WorkerSlot slot = spawn(new WorkerUse(like.only(), like.qemu(), true));
             slot.spareFor = like;
-            loop.later(SPARE_LIFE, () -> shutDownIfIdle(slot));
+            loop.after(SPARE_LIFE.toMillis(), () -> shutDownIfIdle(slot));
         }
     }
 
@@ -392,7 +394,7 @@ public final class Workers implements AutoCloseable {
     }
 
     private void expectReady(WorkerSlot slot, Runnable otherwise) {
-        loop.later(settings.startTimeout(), () -> {
+        loop.after(settings.startTimeout().toMillis(), () -> {
             if (slot.ready.completeExceptionally(new WorkerException(
                     WorkerException.Code.TIMEOUT,
                     "worker " + slot.handle.id() + " did not answer within "
@@ -476,13 +478,13 @@ public final class Workers implements AutoCloseable {
                                         && other.qemu == slot.qemu
                                         && other.fenced == slot.fenced
                                         && hasCapacity(other)))) {
-            WorkersLoop.logFailure(shutDownWorker(slot, false));
+            logFailure(shutDownWorker(slot, false));
         }
     }
 
     void destroyUnwanted(WorkerSlot slot, String vm, long epoch) {
         slot.unwanted.add(vm);
-        WorkersLoop.logFailure(slot.handle.request(Protocol.DESTROY, new Protocol.Vm(vm, epoch)));
+        logFailure(slot.handle.request(Protocol.DESTROY, new Protocol.Vm(vm, epoch)));
     }
 
     private CompletableFuture<Void> shutDownWorker(WorkerSlot slot, boolean force) {
@@ -490,10 +492,10 @@ public final class Workers implements AutoCloseable {
             return slot.gone;
         }
         slot.ending = true;
-        WorkersLoop.logFailure(slot.handle
+        logFailure(slot.handle
                 .request(Protocol.SHUTDOWN, new Protocol.Shutdown(force))
                 .whenCompleteAsync((reply, failure) -> afterShutdown(slot, force, failure), loop));
-        loop.later(END_TIMEOUT, () -> {
+        loop.after(END_TIMEOUT.toMillis(), () -> {
             if (slot.ending && !slot.gone.isDone()) {
                 slot.handle.process().kill();
             }
@@ -552,5 +554,13 @@ public final class Workers implements AutoCloseable {
             machines.remove(machine.vm());
             listener.machineLost(machine);
         }
+    }
+
+    /** Logs the failure of a stage that has no other consumer. */
+    static void logFailure(CompletableFuture<?> stage) {
+        var unused = stage.exceptionally(failure -> {
+            log.warn("{}", failure.toString());
+            return null;
+        });
     }
 }

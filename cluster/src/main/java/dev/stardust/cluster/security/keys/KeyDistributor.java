@@ -1,7 +1,8 @@
 package dev.stardust.cluster.security.keys;
 
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
@@ -12,7 +13,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Copies the cluster key between hosts, through the cluster state. A host without the key publishes a one-time public
  * key, and any host with the key responds. The private half is never stored, so the Raft log and backups cannot be
- * decrypted later. No thread runs until the cluster has a key.
+ * decrypted later. No task runs until the cluster has a key.
  */
 final class KeyDistributor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(KeyDistributor.class);
@@ -31,7 +31,7 @@ final class KeyDistributor implements AutoCloseable {
     private final String self;
     private final KeyFile file;
     private final Supplier<Set<String>> hosts;
-    private final ScheduledExecutorService thread = Daemons.one("cluster-key");
+    private final Lane lane = Background.shared().lane("cluster-key");
     private final AtomicBoolean queued = new AtomicBoolean();
     private boolean polling;
     private String lastFailure;
@@ -54,12 +54,10 @@ final class KeyDistributor implements AutoCloseable {
     }
 
     private synchronized void schedule() {
-        if (!thread.isShutdown()) {
-            thread.execute(this::run);
-            if (!polling) {
-                polling = true;
-                Daemons.every(thread, POLL_MS, "checking the cluster key", this::run);
-            }
+        lane.offer(this::run);
+        if (!polling) {
+            polling = true;
+            lane.every(POLL_MS, "checking the cluster key", this::run);
         }
     }
 
@@ -70,7 +68,7 @@ final class KeyDistributor implements AutoCloseable {
             lastFailure = null;
         } catch (IOException | ExecutionException | RuntimeException e) {
             String failure = Causes.of(e).getClass().getName();
-            if (!failure.equals(lastFailure) && !thread.isShutdown()) {
+            if (!failure.equals(lastFailure) && !lane.isShutdown()) {
                 LOG.warn(
                         "cannot store or distribute the cluster key, will retry: {}",
                         Causes.of(e).toString());
@@ -150,9 +148,7 @@ final class KeyDistributor implements AutoCloseable {
 
     @Override
     public void close() {
-        synchronized (this) {
-            thread.shutdownNow();
-        }
-        Daemons.finish(thread, "the distribution of the cluster key");
+        lane.shutdownNow();
+        lane.finish();
     }
 }

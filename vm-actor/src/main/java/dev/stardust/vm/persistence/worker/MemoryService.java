@@ -1,7 +1,7 @@
 package dev.stardust.vm.persistence.worker;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.Daemons;
 import dev.stardust.hypervisor.libc.Errno;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.machine.EndCause;
@@ -131,7 +131,7 @@ final class MemoryService {
                 reinflateBalloon();
             }
             vm.attach(saver.block, transfer);
-            Daemons.named("memory-" + vm.name()).newThread(this::serve).start();
+            Background.shared().run("memory-" + vm.name(), this::serve);
             return report();
         }
     }
