@@ -48,7 +48,7 @@ public final class Background {
      */
     public static Lane dedicatedLane(String name) {
         TimerClock own = new TimerClock(name);
-        Lane lane = new Background(own, own.timer).lane(name);
+        Lane lane = new Lane(name, 1, Lane.UNLIMITED, own, own.timer, SHARED.clock);
         lane.onTermination(own.timer::shutdownNow);
         return lane;
     }
@@ -65,7 +65,7 @@ public final class Background {
 
     /** Returns a lane that also rejects a task if {@code capacity} tasks are already waiting. */
     public Lane lane(String name, int width, int capacity) {
-        return new Lane(name, width, capacity, clock, threads);
+        return new Lane(name, width, capacity, clock, threads, clock);
     }
 
     /** Starts a task at once, and logs its failure. */

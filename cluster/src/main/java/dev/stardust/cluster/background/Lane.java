@@ -36,6 +36,10 @@ public final class Lane extends AbstractExecutorService {
     private final int capacity;
     private final Clock clock;
     private final Executor threads;
+
+    /** Limits the wait for the termination. A stuck task blocks the clock of a dedicated lane. */
+    private final Clock timeouts;
+
     private final CompletableFuture<Void> terminated = new CompletableFuture<>();
 
     // Guarded by this.
@@ -45,7 +49,7 @@ public final class Lane extends AbstractExecutorService {
     private int borrowed;
     private volatile boolean shutdown;
 
-    Lane(String name, int width, int capacity, Clock clock, Executor threads) {
+    Lane(String name, int width, int capacity, Clock clock, Executor threads, Clock timeouts) {
         if (width < 1) {
             throw new IllegalArgumentException("the width of lane " + name + " must be at least 1");
         }
@@ -54,6 +58,7 @@ public final class Lane extends AbstractExecutorService {
         this.capacity = capacity;
         this.clock = clock;
         this.threads = threads;
+        this.timeouts = timeouts;
     }
 
     /** Returns the time of the clock that schedules this lane's tasks, on a monotonic scale. */
@@ -150,7 +155,7 @@ public final class Lane extends AbstractExecutorService {
             return true;
         }
         CompletableFuture<Boolean> inTime = terminated.thenApply(done -> true);
-        Future<?> alarm = clock.after(unit.toNanos(timeout), () -> inTime.complete(false));
+        Future<?> alarm = timeouts.after(unit.toNanos(timeout), () -> inTime.complete(false));
         try {
             return inTime.get();
         } catch (ExecutionException e) {

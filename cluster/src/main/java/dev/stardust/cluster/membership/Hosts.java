@@ -1,5 +1,6 @@
 package dev.stardust.cluster.membership;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -11,7 +12,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
@@ -139,8 +139,6 @@ public final class Hosts {
 
     /** Runs an asynchronous task after a delay. */
     public static <T> CompletionStage<T> later(Duration delay, Supplier<CompletionStage<T>> what) {
-        return CompletableFuture.supplyAsync(
-                        () -> null, CompletableFuture.delayedExecutor(delay.toMillis(), TimeUnit.MILLISECONDS))
-                .thenCompose(ignored -> what.get());
+        return Background.shared().delay("later", delay.toMillis()).thenCompose(ignored -> what.get());
     }
 }

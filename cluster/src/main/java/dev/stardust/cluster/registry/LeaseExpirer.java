@@ -8,8 +8,7 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * Expires leases that were not renewed. It runs {@link LeaseExpirerCore} on every node, but acts only on
- * the leader.
+ * Expires leases that were not renewed. It runs {@link LeaseExpirerCore} on every node, but acts only on the leader.
  */
 public final class LeaseExpirer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LeaseExpirer.class);

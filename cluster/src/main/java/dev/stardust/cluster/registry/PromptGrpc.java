@@ -1,7 +1,7 @@
 package dev.stardust.cluster.registry;
 
+import dev.stardust.cluster.background.Background;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.grpc.GrpcFactory;
@@ -82,8 +82,8 @@ public final class PromptGrpc implements RpcType {
             if (!stopped.getAndSet(true)) {
                 boolean answers = getFollower().getLastRpcResponseTime().elapsedTimeMs()
                         < getServer().properties().maxRpcTimeoutMs();
-                CompletableFuture.delayedExecutor(answers ? RESTART_MS : RESTART_SILENT_MS, TimeUnit.MILLISECONDS)
-                        .execute(this::restartIfMissing);
+                Background.shared()
+                        .after("raft-appender", answers ? RESTART_MS : RESTART_SILENT_MS, this::restartIfMissing);
             }
             return super.stopAsync();
         }
@@ -109,8 +109,7 @@ public final class PromptGrpc implements RpcType {
         public void triggerHeartbeat() {
             super.triggerHeartbeat();
             for (int ms : AGAIN_MS) {
-                CompletableFuture.delayedExecutor(ms, TimeUnit.MILLISECONDS, Runnable::run)
-                        .execute(super::triggerHeartbeat);
+                Background.shared().after("raft-appender", ms, super::triggerHeartbeat);
             }
         }
     }

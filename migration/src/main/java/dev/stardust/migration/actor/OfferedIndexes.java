@@ -1,5 +1,6 @@
 package dev.stardust.migration.actor;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.migration.page.KeyedHasher;
 import dev.stardust.migration.page.KnownPages;
 import dev.stardust.vm.actor.LeftMemories;
@@ -17,8 +18,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import org.agrona.CloseHelper;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -101,8 +100,7 @@ final class OfferedIndexes {
             String oldest = byVm.keySet().iterator().next();
             remove(oldest, byVm.get(oldest));
         }
-        CompletableFuture.delayedExecutor(LeftMemories.LIFE.toSeconds(), TimeUnit.SECONDS)
-                .execute(() -> remove(vm, made));
+        Background.shared().after("page-indexes", LeftMemories.LIFE.toMillis(), () -> remove(vm, made));
         return made.index();
     }
 

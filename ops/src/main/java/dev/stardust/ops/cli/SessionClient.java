@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.ops.copy.Pieces;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Guests.Input;
@@ -10,7 +11,6 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.UUID;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
@@ -184,12 +184,11 @@ final class SessionClient {
         } else {
             quietly(Input.ofSignal(number));
             if (atTerminal && number == SignalTrap.TERMINATE) {
-                CompletableFuture.delayedExecutor(TERMINAL_GRACE_S, TimeUnit.SECONDS)
-                        .execute(() -> {
-                            if (!over) {
-                                detach(128 + number);
-                            }
-                        });
+                Background.shared().after("detach", TimeUnit.SECONDS.toMillis(TERMINAL_GRACE_S), () -> {
+                    if (!over) {
+                        detach(128 + number);
+                    }
+                });
             }
         }
     }

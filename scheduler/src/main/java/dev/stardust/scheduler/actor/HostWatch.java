@@ -1,11 +1,11 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 
 /** Fails a request to a host as soon as that host goes down or restarts, long before the request would time out. */
 final class HostWatch {
@@ -28,8 +28,7 @@ final class HostWatch {
         if (!catalog.now().find(Kind.ALIVE, host).equals(asked.find(Kind.ALIVE, host))) {
             reply.completeExceptionally(new HostGone(asked.hostName(host)));
         } else if (!reply.isDone()) {
-            CompletableFuture.delayedExecutor(INTERVAL_MS, TimeUnit.MILLISECONDS)
-                    .execute(() -> watching(catalog, asked, host, reply));
+            Background.shared().after("host-watch", INTERVAL_MS, () -> watching(catalog, asked, host, reply));
         }
         return reply;
     }

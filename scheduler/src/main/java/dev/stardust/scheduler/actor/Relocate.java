@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -28,7 +29,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -154,14 +154,13 @@ record Relocate(
     }
 
     private void renewUntil(CompletableFuture<?> moved, Catalog catalog) {
-        CompletableFuture.delayedExecutor(Move.RESERVATION_TTL_MS / 3, TimeUnit.MILLISECONDS)
-                .execute(() -> {
-                    if (!moved.isDone()) {
-                        // A failed renewal is retried before the reservation expires.
-                        catalog.change("renewing the reservation of VM " + attempt.vm(), this::renewal);
-                        renewUntil(moved, catalog);
-                    }
-                });
+        Background.shared().after("reservation", Move.RESERVATION_TTL_MS / 3, () -> {
+            if (!moved.isDone()) {
+                // A failed renewal is retried before the reservation expires.
+                catalog.change("renewing the reservation of VM " + attempt.vm(), this::renewal);
+                renewUntil(moved, catalog);
+            }
+        });
     }
 
     /**

@@ -1,6 +1,7 @@
 package dev.stardust.scheduler.snapshot;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -35,7 +36,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
 
@@ -313,8 +313,8 @@ public final class SnapshotDesk {
                     "host " + asked.hostName(host) + " went down or restarted while " + what
                             + ": try again when it is back"));
         } else if (!answer.isDone()) {
-            CompletableFuture.delayedExecutor(POLL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS)
-                    .execute(() -> failWithNode(asked, host, what, answer));
+            Background.shared()
+                    .after("host-watch", POLL_INTERVAL.toMillis(), () -> failWithNode(asked, host, what, answer));
         }
     }
 

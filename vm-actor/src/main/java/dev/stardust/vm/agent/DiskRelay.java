@@ -1,9 +1,9 @@
 package dev.stardust.vm.agent;
 
+import dev.stardust.cluster.background.Background;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -20,7 +20,7 @@ public final class DiskRelay {
     private static final byte UNSUPPORTED = 2;
 
     /** Limits a hostile guest to a thousand requests a second. */
-    private static final Executor PACED = CompletableFuture.delayedExecutor(1, TimeUnit.MILLISECONDS, Runnable::run);
+    private static final Executor PACED = Background.shared().delayed("disk-relay", 1);
 
     private final GuestAgent agent;
     private final Function<byte[], CompletionStage<byte[]>> disks;

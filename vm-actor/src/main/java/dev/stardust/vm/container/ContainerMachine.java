@@ -1,5 +1,6 @@
 package dev.stardust.vm.container;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.hypervisor.console.ConsoleServer;
 import dev.stardust.hypervisor.machine.ChildProcess;
 import dev.stardust.hypervisor.machine.ConsoleThread;
@@ -102,7 +103,7 @@ public final class ContainerMachine implements Machine, MountedDisks, ChildProce
 
     /** Each request gets a thread, because it may wait for a disk. */
     private static void inThread(Runnable task) {
-        ShimConnection.start("shim-request", task);
+        Background.shared().run("shim-request", task);
     }
 
     private CompletionStage<String> call(Request request) {
@@ -179,8 +180,8 @@ public final class ContainerMachine implements Machine, MountedDisks, ChildProce
     @Override
     public synchronized CompletionStage<Void> destroy() {
         if (destroyed == null) {
-            CompletableFuture.delayedExecutor(UNMOUNT_TIMEOUT_S, TimeUnit.SECONDS)
-                    .execute(retries::disableRetries);
+            Background.shared()
+                    .after("unmount-timeout", TimeUnit.SECONDS.toMillis(UNMOUNT_TIMEOUT_S), retries::disableRetries);
             destroyed = CompletableFuture.runAsync(resources::close, ContainerMachine::inThread);
         }
         return destroyed;

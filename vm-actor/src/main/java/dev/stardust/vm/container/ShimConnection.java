@@ -59,7 +59,7 @@ final class ShimConnection implements AutoCloseable {
         start("shim", this::run);
     }
 
-    static Thread start(String name, Runnable task) {
+    private static Thread start(String name, Runnable task) {
         Thread thread = new Thread(task, name);
         thread.setDaemon(true);
         thread.start();

@@ -2,10 +2,9 @@ package dev.stardust.vm.disk;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.volume.ExtentMap;
+import dev.stardust.cluster.background.Background;
 import java.util.BitSet;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 
 /** Sends the extents that a guest has asked for to the node, in batches and at a pace that the guest cannot raise. */
 final class ExtentRequests {
@@ -22,8 +21,7 @@ final class ExtentRequests {
     ExtentRequests(String event, DiskEvents events, long intervalMs) {
         this.event = event;
         this.events = events;
-        // Not on the common pool, where restores wait for these events.
-        later = CompletableFuture.delayedExecutor(intervalMs, TimeUnit.MILLISECONDS, Runnable::run);
+        later = Background.shared().delayed("extent-requests", intervalMs);
     }
 
     /** Queues the extents that overlap a range. Those of an earlier map are dropped. */

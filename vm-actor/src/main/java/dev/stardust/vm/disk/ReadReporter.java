@@ -4,14 +4,13 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.store.TierLevel;
 import dev.stardust.chunk.store.TierReads;
 import dev.stardust.chunk.volume.TieredVolume;
+import dev.stardust.cluster.background.Background;
 import java.util.BitSet;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 
 /** Reports the chunk reads of a disk from a worker to the node, in batches. */
 final class ReadReporter implements TieredVolume.Listener {
-    private static final Executor LATER = CompletableFuture.delayedExecutor(50, TimeUnit.MILLISECONDS);
+    private static final Executor LATER = Background.shared().delayed("read-report", 50);
 
     /** {@link MissedExtents} with the result of {@link TierReads#drain}. */
     @SuppressWarnings("ArrayRecordComponent")

@@ -1,5 +1,6 @@
 package dev.stardust.vm.guest;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.agent.AgentException;
 import dev.stardust.vm.agent.Execution;
@@ -142,8 +143,7 @@ final class GuestSession implements OutputListener {
         }
         CompletableFuture<ExecEvent> asked = new CompletableFuture<>();
         waiting = asked;
-        CompletableFuture.delayedExecutor(LONGEST_WAIT_MS, TimeUnit.MILLISECONDS)
-                .execute(() -> stopWaiting(asked));
+        Background.shared().after("guest-session", LONGEST_WAIT_MS, () -> stopWaiting(asked));
         return asked;
     }
 

@@ -7,6 +7,7 @@ import dev.stardust.chunk.manifest.ExtentLists;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
@@ -30,7 +31,6 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -96,8 +96,8 @@ public final class PrefetchLists {
         if (known.isPresent()) {
             blocking.execute(() -> expect(root, known.get(), first));
         } else if (watched.putIfAbsent(root, new LinkedHashSet<>()) == null) {
-            CompletableFuture.delayedExecutor(watchMs, TimeUnit.MILLISECONDS, blocking)
-                    .execute(() -> save(root, watched.remove(root)));
+            Background.shared()
+                    .after("prefetch-list", watchMs, () -> blocking.execute(() -> save(root, watched.remove(root))));
         }
     }
 

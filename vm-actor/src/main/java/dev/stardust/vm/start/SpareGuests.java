@@ -1,5 +1,6 @@
 package dev.stardust.vm.start;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SavedState;
@@ -69,7 +70,7 @@ final class SpareGuests<M> implements AutoCloseable {
     private record Spare<M>(String name, CompletableFuture<M> machine) {}
 
     SpareGuests(Machines<M> machines) {
-        this(machines, CompletableFuture.delayedExecutor(MAX_IDLE_MIN, TimeUnit.MINUTES));
+        this(machines, Background.shared().delayed("spare-guests", TimeUnit.MINUTES.toMillis(MAX_IDLE_MIN)));
     }
 
     /** @param afterLife runs a task when a spare guest's idle time has expired */

@@ -4,6 +4,7 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.hypervisor.libc.NativeException;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.ForeignPages;
@@ -14,9 +15,7 @@ import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,8 +61,7 @@ final class WindowReads {
         }
 
         void schedule() {
-            CompletableFuture.delayedExecutor(INTERVAL_MS, TimeUnit.MILLISECONDS)
-                    .execute(this::sample);
+            Background.shared().after("window-reads", INTERVAL_MS, this::sample);
         }
 
         private void sample() {
