@@ -48,7 +48,6 @@ public final class ApiServer implements AutoCloseable {
 
     private final Routes routes;
     private final Door door;
-    private final JobTable jobs = new JobTable();
     private final EventStreamWriter streams = new EventStreamWriter();
     private final Javalin server;
     private String host;
@@ -105,6 +104,7 @@ public final class ApiServer implements AutoCloseable {
                                 ErrorCode.NOT_FOUND, "unknown API route " + ctx.method() + " " + ctx.path()));
             }
         });
+        JobTracker jobs = routes.jobs();
         routes.on(Api.JOB, call -> jobs.get(call.word("job")).awaitState(Math.min(call.number("waitMs"), MAX_WAIT_MS)));
         routes.on(Api.JOBS, call -> CompletableFuture.completedStage(jobs.list(call.is("running"))));
         routes.on(Api.DESCRIPTION, call -> CompletableFuture.completedStage(OpenApi.describe(routes)));
@@ -185,7 +185,7 @@ public final class ApiServer implements AutoCloseable {
     }
 
     private <Q, A> CompletionStage<Api.JobState> startJob(Context ctx, Operation<Q, A> operation, Call<Q> call) {
-        Job job = jobs.start(
+        Job job = routes.jobs().start(
                 ctx.method() + " " + ctx.path().substring("/v1".length()),
                 call.word(ASKER),
                 begun -> routes.ask(operation, new Call<>(call.body(), call.words(), begun)));

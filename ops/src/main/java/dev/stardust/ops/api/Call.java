@@ -23,6 +23,11 @@ public record Call<Q>(Q body, Map<String, List<String>> words, Job job) {
         return words.get(name).get(0);
     }
 
+    /** Returns the first value of a parameter, or {@code absent} if it has none. */
+    public String word(String name, String absent) {
+        return all(name).isEmpty() ? absent : word(name);
+    }
+
     /** Returns all values of a parameter. */
     public List<String> all(String name) {
         return words.getOrDefault(name, List.of());
@@ -35,7 +40,7 @@ public record Call<Q>(Q body, Map<String, List<String>> words, Job job) {
 
     /** Returns a numeric parameter, or 0 if it is absent. */
     public long number(String name) {
-        String text = all(name).isEmpty() ? "0" : word(name);
+        String text = word(name, "0");
         if (!text.matches("[0-9]{1,18}")) {
             throw new ClusterException(ErrorCode.USAGE, name + " must be a number, not '" + text + "'");
         }

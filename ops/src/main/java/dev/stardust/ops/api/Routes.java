@@ -24,6 +24,7 @@ public final class Routes {
 
     private final Map<Operation<?, ?>, Handler<?, ?>> handlers = new LinkedHashMap<>();
     private final Map<Operation<?, ?>, Operation<?, ?>> dryRuns = new HashMap<>();
+    private final JobTracker jobs = new JobTracker();
     private Around around = new Around() {};
 
     /** Registers the handler of an operation. */
@@ -47,6 +48,11 @@ public final class Routes {
             all.put(Api.DRY_RUN, boolean.class);
         }
         return all;
+    }
+
+    /** Returns the tracker of the long operations that these handlers start. */
+    public JobTracker jobs() {
+        return jobs;
     }
 
     /** Returns all registered operations. */

@@ -1,5 +1,10 @@
 package dev.stardust.ops.api;
 
+import java.util.function.Supplier;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CompletableFuture;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -12,10 +17,55 @@ import java.util.UUID;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
-/** The long-running API jobs of a node, by id. When the table is full, the oldest finished jobs are dropped. */
-final class JobTable {
+/**
+ * Tracks the long operations of a node: it keeps their jobs by id, provides the threads on which they block, and limits
+ * how many of each kind run at once. When it is full, the oldest finished jobs are dropped. Thread-safe.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+public final class JobTracker {
     private static final int MAX_JOBS = 500;
+
+    /** A kind of work of which only a few run at once. The others wait in order, without a thread. */
+    public enum Limit {
+        /** File trees use much of the node's memory. */
+        COMMIT(1),
+        /** File lists use much of the node's memory. */
+        DIFF(1),
+        /** Each removal of a host changes the set of voters. */
+        DEPARTURE(1),
+        PRUNE(1),
+        REGISTRY(4),
+        PUBLISHED_PULL(4),
+        BUNDLE_DOWNLOAD(4),
+        BUNDLE_FILE(4);
+
+        private final int atOnce;
+
+        Limit(int atOnce) {
+            this.atOnce = atOnce;
+        }
+    }
+
     private final Map<String, Job> jobs = new LinkedHashMap<>();
+    private final Map<Limit, AsyncPermits> permits = new ConcurrentHashMap<>();
+
+    JobTracker() {}
+
+    /** Runs blocking work in the background, so that a slow server or bucket cannot delay the I/O that VMs wait for. */
+    public <T> CompletionStage<T> run(Supplier<T> work) {
+        return CompletableFuture.supplyAsync(work, Background.shared().executor("job"));
+    }
+
+    /** Runs blocking work in the background, once the limit allows it. */
+    public <T> CompletionStage<T> run(Limit limit, Supplier<T> work) {
+        return limit(limit, () -> run(work));
+    }
+
+    /** Starts asynchronous work once the limit allows it. The work counts until its stage completes. */
+    public <T> CompletionStage<T> limit(Limit limit, Supplier<? extends CompletionStage<T>> work) {
+        return permits.computeIfAbsent(limit, kind -> new AsyncPermits(kind.atOnce)).run(work);
+    }
 
     /** Starts a job that finishes when the stage returned by {@code work} completes. */
     Job start(String request, String by, Function<Job, ? extends CompletionStage<?>> work) {
@@ -28,7 +78,7 @@ final class JobTable {
             if (failure == null) {
                 job.finish(result);
             } else {
-                fail(job, failure);
+                job.fail(Failures.toClusterException(failure));
             }
         });
         return job;
@@ -80,9 +130,5 @@ final class JobTable {
                     ErrorCode.REFUSED,
                     "this node is already running " + MAX_JOBS + " jobs, which is the limit: try again later");
         }
-    }
-
-    private static void fail(Job job, Throwable failure) {
-        job.fail(Failures.toClusterException(failure));
     }
 }
