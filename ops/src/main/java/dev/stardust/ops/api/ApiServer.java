@@ -185,10 +185,11 @@ public final class ApiServer implements AutoCloseable {
     }
 
     private <Q, A> CompletionStage<Api.JobState> startJob(Context ctx, Operation<Q, A> operation, Call<Q> call) {
-        Job job = routes.jobs().start(
-                ctx.method() + " " + ctx.path().substring("/v1".length()),
-                call.word(ASKER),
-                begun -> routes.ask(operation, new Call<>(call.body(), call.words(), begun)));
+        Job job = routes.jobs()
+                .start(
+                        ctx.method() + " " + ctx.path().substring("/v1".length()),
+                        call.word(ASKER),
+                        begun -> routes.ask(operation, new Call<>(call.body(), call.words(), begun)));
         if (job.failure() != null) {
             return CompletableFuture.failedFuture(job.failure());
         }

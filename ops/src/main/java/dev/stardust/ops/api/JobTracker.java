@@ -1,21 +1,22 @@
 package dev.stardust.ops.api;
 
-import java.util.function.Supplier;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.CompletableFuture;
-import dev.stardust.cluster.background.Background;
 import dev.stardust.chunk.ring.AsyncPermits;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.resource.Api;
+import java.io.IOException;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * Tracks the long operations of a node: it keeps their jobs by id, provides the threads on which they block, and limits
@@ -47,24 +48,42 @@ public final class JobTracker {
         }
     }
 
+    /** Work that blocks and may fail. */
+    public interface Work<T> {
+        T run() throws IOException, InterruptedException;
+    }
+
     private final Map<String, Job> jobs = new LinkedHashMap<>();
     private final Map<Limit, AsyncPermits> permits = new ConcurrentHashMap<>();
 
     JobTracker() {}
 
     /** Runs blocking work in the background, so that a slow server or bucket cannot delay the I/O that VMs wait for. */
-    public <T> CompletionStage<T> run(Supplier<T> work) {
-        return CompletableFuture.supplyAsync(work, Background.shared().executor("job"));
+    public <T> CompletionStage<T> run(Work<T> work) {
+        CompletableFuture<T> done = new CompletableFuture<>();
+        Background.shared().run("job", () -> {
+            try {
+                done.complete(work.run());
+            } catch (IOException | RuntimeException | Error e) {
+                // Includes errors such as a missing class: the client would otherwise wait forever.
+                done.completeExceptionally(e);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                done.completeExceptionally(e);
+            }
+        });
+        return done;
     }
 
     /** Runs blocking work in the background, once the limit allows it. */
-    public <T> CompletionStage<T> run(Limit limit, Supplier<T> work) {
+    public <T> CompletionStage<T> run(Limit limit, Work<T> work) {
         return limit(limit, () -> run(work));
     }
 
     /** Starts asynchronous work once the limit allows it. The work counts until its stage completes. */
     public <T> CompletionStage<T> limit(Limit limit, Supplier<? extends CompletionStage<T>> work) {
-        return permits.computeIfAbsent(limit, kind -> new AsyncPermits(kind.atOnce)).run(work);
+        return permits.computeIfAbsent(limit, kind -> new AsyncPermits(kind.atOnce))
+                .run(work);
     }
 
     /** Starts a job that finishes when the stage returned by {@code work} completes. */

@@ -1,16 +1,16 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.vm.catalog.Catalog;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /** Holds back garbage collection while API requests use chunks that nothing in the cluster state may refer to. */
 final class GcHolds {
     /** How long a download's hold outlasts a request, so that the client can send the next one. */
-    private static final long NEXT_REQUEST_S = 15;
+    private static final long NEXT_REQUEST_MS = 15_000;
 
     private int downloadRequests;
     private CompletableFuture<Void> downloadHold;
@@ -24,9 +24,8 @@ final class GcHolds {
             }
             case DOWNLOAD -> {
                 acquireForDownload(catalog);
-                yield start(work).whenComplete((done, failure) -> CompletableFuture.delayedExecutor(
-                                NEXT_REQUEST_S, TimeUnit.SECONDS)
-                        .execute(this::releaseForDownload));
+                yield start(work).whenComplete((done, failure) -> Background.shared()
+                        .after("gc-hold", NEXT_REQUEST_MS, this::releaseForDownload));
             }
         };
     }

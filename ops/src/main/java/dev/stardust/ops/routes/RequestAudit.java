@@ -5,6 +5,7 @@ import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Call;
+import dev.stardust.ops.event.RequestDescriptions;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Tiers;
@@ -21,7 +22,7 @@ final class RequestAudit {
 
     /** Returns the caller as events show it, or an empty string for an in-process call. */
     static String caller(Call<?> call) {
-        return call.all(ApiServer.ASKER).stream().findFirst().orElse("");
+        return call.word(ApiServer.ASKER, "");
     }
 
     /** Records the request, then runs it. Bodies and query strings are not recorded, because they may hold secrets. */
@@ -34,9 +35,7 @@ final class RequestAudit {
                         ? vm.path("name").asText("")
                         : call.body() instanceof Tiers.Target target
                                 ? target.name()
-                                : call.all(ApiServer.FILE_NAME).stream()
-                                        .findFirst()
-                                        .orElse("");
+                                : call.word(ApiServer.FILE_NAME, "");
         String action = RequestDescriptions.of(operation, name);
         String by = caller(call);
         String vmId = RequestDescriptions.isAboutVm(action, name)

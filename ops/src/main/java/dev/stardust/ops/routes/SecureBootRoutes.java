@@ -1,150 +1,33 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Change;
 import dev.stardust.ops.api.Routes;
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.SecureBoot;
-import dev.stardust.ops.resource.SecureBoot.TrustEntry;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.MemoryEntry;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.SignedBuild;
-import dev.stardust.vm.secureboot.BootVerifier;
+import dev.stardust.ops.vm.SecureBootService;
 import dev.stardust.vm.secureboot.Certificates;
-import dev.stardust.vm.secureboot.TrustStore;
 import java.nio.charset.StandardCharsets;
 import java.security.cert.X509Certificate;
-import java.time.Instant;
-import java.time.temporal.ChronoUnit;
-import java.util.Comparator;
 import java.util.List;
-import java.util.Locale;
-import java.util.concurrent.CompletionStage;
-import java.util.function.Supplier;
-import java.util.stream.Stream;
 
-/** Handles the API requests that manage the trusted certificates, the signed builds and the approvals of Secure Boot. */
-final class SecureBootRoutes {
-    private static final int MIN_ID_DIGITS = 4;
-
-    private final Supplier<Member> node;
-
-    SecureBootRoutes(Supplier<Member> node) {
-        this.node = node;
-    }
-
+/** Handles the API requests for Secure Boot. */
+record SecureBootRoutes(SecureBootService secureBoot) {
     void addTo(Routes routes) {
-        routes.on(SecureBoot.LIST, call -> node.get().catalog().shown().thenApply(SecureBootRoutes::list))
-                .on(SecureBoot.TRUST, call -> trust(call.body().certificate()))
-                .on(SecureBoot.ADD_BUILD, call -> addBuild(call.body()))
-                .on(SecureBoot.UNTRUST, call -> untrust(call.word("id")))
-                .on(SecureBoot.APPROVE, call -> approve(call.word("vm")));
+        routes.on(SecureBoot.LIST, call -> secureBoot.list())
+                .on(
+                        SecureBoot.TRUST,
+                        call -> secureBoot.trust(certificate(call.body().certificate())))
+                .on(SecureBoot.ADD_BUILD, call -> secureBoot.addBuild(call.body()))
+                .on(SecureBoot.UNTRUST, call -> secureBoot.untrust(call.word("id")))
+                .on(SecureBoot.APPROVE, call -> secureBoot.approve(call.word("vm")));
     }
 
-    private static TrustEntry[] list(Picture picture) {
-        TrustStore trust = TrustStore.of(picture);
-        return Stream.concat(
-                        trust.certificates().stream().map(SecureBootRoutes::describe),
-                        picture.all(Kind.SIGNED_BUILDS).values().stream()
-                                .sorted(Comparator.comparing(SignedBuild::added))
-                                .map(build -> describe(build, trust)))
-                .toArray(TrustEntry[]::new);
-    }
-
-    private static TrustEntry describe(X509Certificate certificate) {
-        return new TrustEntry(
-                Certificates.fingerprint(certificate), "certificate", Certificates.subject(certificate), null);
-    }
-
-    private static TrustEntry describe(SignedBuild build, TrustStore trust) {
-        return new TrustEntry(
-                Sha256.of(build.files()),
-                "build",
-                trust.signerOf(build).map(Certificates::subject).orElse(null),
-                build.added());
-    }
-
-    private CompletionStage<TrustEntry> trust(String pem) {
+    private static X509Certificate certificate(String pem) {
         List<X509Certificate> found = Certificates.parse(pem.getBytes(StandardCharsets.UTF_8));
         if (found.size() != 1) {
             throw new ClusterException(
                     ErrorCode.USAGE, "'certificate' must contain exactly one X.509 certificate in PEM format");
         }
-        TrustEntry entry = describe(found.get(0));
-        return node.get().catalog().change("trusting a certificate", picture -> {
-            picture.requireLevel(HostEntry.PERSISTENT_MEMORY_LEVEL);
-            return new Change<>(
-                    List.of(),
-                    List.of(Kind.BOOT_CERTIFICATES.put(entry.name(), Certificates.encode(found.get(0)))),
-                    entry);
-        });
-    }
-
-    private CompletionStage<TrustEntry> addBuild(SecureBoot.NewBuild request) {
-        SignedBuild build = new SignedBuild(
-                request.files(),
-                request.signature(),
-                Instant.now().truncatedTo(ChronoUnit.SECONDS).toString());
-        return node.get().catalog().change("adding a signed build", picture -> {
-            picture.requireLevel(HostEntry.PERSISTENT_MEMORY_LEVEL);
-            TrustEntry entry = describe(build, TrustStore.of(picture));
-            if (entry.subject() == null) {
-                throw new ClusterException(
-                        ErrorCode.REFUSED,
-                        "cannot add the build: the signing key belongs to no trusted certificate. Add its certificate with 'stardust secure-boot trust FILE'");
-            }
-            return new Change<>(List.of(), List.of(Kind.SIGNED_BUILDS.put(entry.name(), build)), entry);
-        });
-    }
-
-    private CompletionStage<Named> untrust(String id) {
-        String prefix = id.replace(":", "").toLowerCase(Locale.ROOT); // OpenSSL prints fingerprints as AB:CD.
-        return node.get().catalog().change("removing a certificate or build", picture -> {
-            List<String> found = Stream.of(list(picture))
-                    .map(TrustEntry::name)
-                    .filter(name -> name.startsWith(prefix))
-                    .toList();
-            if (found.isEmpty()) {
-                throw new ClusterException(
-                        ErrorCode.NOT_FOUND,
-                        "there is no certificate or build " + id + ": list the ids with 'stardust secure-boot ls'");
-            }
-            if (found.size() > 1 || prefix.length() < MIN_ID_DIGITS) {
-                throw new ClusterException(
-                        ErrorCode.USAGE, "the id " + id + " is too short: copy it from 'stardust secure-boot ls'");
-            }
-            String name = found.get(0);
-            return new Change<>(
-                    List.of(),
-                    List.of(Kind.BOOT_CERTIFICATES.delete(name), Kind.SIGNED_BUILDS.delete(name)),
-                    new Named(name));
-        });
-    }
-
-    private CompletionStage<Named> approve(String vm) {
-        Catalog catalog = node.get().catalog();
-        return catalog.current().thenCompose(picture -> {
-            picture.requireLevel(HostEntry.PERSISTENT_MEMORY_LEVEL);
-            picture.placed(vm);
-            // A restored VM of a deployment boots its current revision next.
-            ResolvedSpec spec = picture.vms().get(vm).updated().spec();
-            // Turning Secure Boot off also needs an approval.
-            if (!spec.hasSecureBoot()
-                    && MemoryEntry.of(picture, spec).map(MemoryEntry::approved).isEmpty()) {
-                throw new ClusterException(
-                        ErrorCode.REFUSED,
-                        "cannot approve VM " + vm
-                                + ": it does not use Secure Boot. Deploy it with 'secureBoot: true', or run it with --secure-boot");
-            }
-            return MemoryEntry.update(catalog, spec, entry -> entry.withApproved(BootVerifier.configuration(spec)))
-                    .thenApply(updated -> new Named(vm));
-        });
+        return found.get(0);
     }
 }

@@ -1,5 +1,5 @@
 /**
- * The handlers of the HTTP API, one class per resource, and the services that they share, such as restore and clone.
+ * The handlers of the HTTP API. Each validates a request, calls one service and maps its result.
  *
  * <p>Internal: not part of the supported API.
  */

@@ -1,5 +1,6 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.ops.event.RequestDescriptions;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;

@@ -1,0 +1,310 @@
+package dev.stardust.ops.backup;
+
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.security.keys.KeyEntries;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.volume.VolumeContents;
+import dev.stardust.ops.volume.VolumeRules;
+import dev.stardust.scheduler.placement.FailoverPlan;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MemoryEntry;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.SpecChange;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.spec.VolumeMount;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.locks.LockSupport;
+
+/**
+ * Stores the current content of all VM disks and volumes as chunks, and describes the cluster for a backup. A VM's disks
+ * and volumes are from one point in time, and each VM stays in its state. Blocks; the caller must hold back garbage collection.
+ */
+final class BackupCapture {
+    private static final int SNAPSHOT_STEM_CHARS = 28;
+    private static final Duration RETRY_INTERVAL = Duration.ofMillis(250);
+
+    /** How long the backup waits for a VM that starts, stops or migrates, or for a volume that is busy. */
+    private static final Duration SETTLE_LIMIT = Duration.ofMinutes(5);
+
+    private final Member member;
+    private final VolumeContents contents;
+    private final boolean partial;
+    private final Picture picture;
+    private final Map<String, String> entries = new TreeMap<>();
+    private final Map<String, BackupState.Volume> volumes = new TreeMap<>();
+    private final Map<String, VmEntry> vms = new TreeMap<>();
+    private final Map<String, VmEntry> stopped = new TreeMap<>();
+
+    /** The VMs that become snapshots, once the content of their volumes is known. */
+    private final Map<String, ResolvedSpec> snapshots = new TreeMap<>();
+
+    private final List<String> warnings = new ArrayList<>();
+    private boolean incomplete;
+
+    /** With {@code partial}, content that cannot be read is reported instead of failing the backup. */
+    BackupCapture(Member member, boolean partial) {
+        this.member = member;
+        this.contents = new VolumeContents(() -> member);
+        this.partial = partial;
+        picture = current();
+    }
+
+    void run() {
+        RegistryState state = member.registry().now();
+        state.under("").stream()
+                .filter(entry -> BackupState.isPortable(entry.key()))
+                .forEach(entry -> entries.put(entry.key(), entry.value()));
+        picture.vms().forEach((name, vm) -> {
+            // A VM with --rm is not restored, but its volumes are.
+            if (vm.passing() == null || !writableVolumes(vm.spec()).isEmpty()) {
+                attempt(Kind.VMS, name, "VM " + name, () -> saveVm(name));
+            }
+        });
+        for (String name : picture.volumes().keySet()) {
+            if (!volumes.containsKey(name)) {
+                attempt(Kind.VOLUMES, name, "volume " + name, () -> saveVolume(name));
+            }
+        }
+        snapshots.values().forEach(this::addSnapshot);
+    }
+
+    BackupState state() {
+        picture.all(Kind.MEMORIES).keySet().stream()
+                .filter(vm -> !vms.containsKey(vm) && !stopped.containsKey(vm))
+                .forEach(vm -> entries.remove(Kind.MEMORIES.key(vm)));
+        return new BackupState(
+                entries,
+                volumes,
+                vms,
+                stopped,
+                KeyEntries.id(member.registry().now()).orElse(null),
+                warnings);
+    }
+
+    boolean isIncomplete() {
+        return incomplete;
+    }
+
+    /** Repeats a step while it fails with CONFLICT, which means that the object is changing. */
+    private void attempt(Kind<?> kind, String name, String what, Runnable save) {
+        long startNs = System.nanoTime();
+        while (true) {
+            try {
+                save.run();
+                return;
+            } catch (ClusterException | CompletionException e) {
+                if (current().find(kind, name).isEmpty()) {
+                    return; // It was removed during the backup.
+                }
+                boolean changing = Causes.of(e) instanceof ClusterException known && known.code() == ErrorCode.CONFLICT;
+                if (!changing
+                        || System.nanoTime() - startNs > SETTLE_LIMIT.toNanos()
+                        || Thread.currentThread().isInterrupted()) {
+                    reportUnreadable(what, e);
+                    return;
+                }
+                LockSupport.parkNanos(RETRY_INTERVAL.toNanos());
+            }
+        }
+    }
+
+    /** Leaves out the object with this key in the cluster state, because some of its chunks are lost. */
+    void skip(String key, Exception cause) {
+        String name = key.substring(key.indexOf('/') + 1);
+        // A boot set only speeds up a start.
+        if (!key.equals(Kind.FIRST_READS.key(name))) {
+            reportUnreadable(key, cause);
+        }
+        entries.remove(key);
+        if (key.equals(Kind.VMS.key(name))) {
+            vms.remove(name);
+            stopped.remove(name);
+        } else if (key.equals(Kind.VOLUMES.key(name))) {
+            volumes.remove(name);
+        } else if (key.equals(Kind.KERNELS.key(name))) {
+            entries.remove(Kind.SETTINGS.key(Kind.DEFAULT_KERNEL), Kind.SETTINGS.write(name));
+        }
+    }
+
+    private void reportUnreadable(String what, Exception cause) {
+        if (!partial) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot back up " + what + ": " + Causes.text(cause)
+                            + ". To back up everything else, add --partial");
+        }
+        incomplete = true;
+        warnings.add("the backup lacks " + what + ": " + Causes.text(cause));
+    }
+
+    private void saveVm(String name) {
+        Picture now = current();
+        VmEntry vm = now.require(Kind.VMS, "VM", name);
+        VmView view = settledView(now, name);
+        boolean sharesVolumes = view.in(VmState.STOPPED, VmState.ENDED, VmState.FAILED)
+                && writableVolumes(vm.spec()).stream()
+                        .anyMatch(mount -> now.usersOf(mount.name()).size() > 1);
+        ResolvedSpec saved = saveDisks(now, vm.spec(), view, sharesVolumes);
+        if (!current().require(Kind.VMS, "VM", name).spec().isSameVm(vm.spec())) {
+            throw new ClusterException(ErrorCode.CONFLICT, "it was recreated during the backup");
+        }
+        writableVolumes(saved).stream()
+                .filter(mount -> mount.content() != null)
+                .forEach(mount -> addVolume(now, mount.name(), mount.content()));
+        if (vm.passing() != null) {
+            return;
+        }
+        // The host directories of a backup are not trusted, because anyone with write access to the bucket could choose
+        // them.
+        boolean mountsDirectory = !vm.spec().extras().folders().isEmpty()
+                || !vm.asMade().spec().extras().folders().isEmpty();
+        if (mountsDirectory || !view.toRun()) {
+            snapshots.put(name, SpecChange.namingImages(saved, vm));
+        }
+        if (!mountsDirectory) {
+            MemoryEntry.of(now, vm.spec())
+                    .ifPresent(memory -> entries.put(Kind.MEMORIES.key(name), Kind.MEMORIES.write(memory)));
+            VmEntry moved = FailoverPlan.onSavedDisks(vm, saved).confirmed();
+            // The volumes are restored before their VMs.
+            (view.toRun() ? vms : stopped).put(name, moved.with(withoutVolumeContent(moved.spec())));
+        }
+    }
+
+    /** Returns the VM's status, or fails with CONFLICT while its disks cannot be saved. */
+    private VmView settledView(Picture now, String name) {
+        VmView view = await(member.hostDesk().look(now.requireAlive(name), name))
+                .orElseThrow(() -> new ClusterException(ErrorCode.CONFLICT, "its host has not created it"));
+        if (view.in(VmState.STARTING, VmState.STOPPING, VmState.OUTGOING, VmState.INCOMING, VmState.GONE)) {
+            throw new ClusterException(ErrorCode.CONFLICT, "it is still " + view.state());
+        }
+        return view;
+    }
+
+    private ResolvedSpec saveDisks(Picture now, ResolvedSpec vm, VmView view, boolean sharesVolumes) {
+        if (vm.disks().isEmpty()
+                && vm.extras().volumes().isEmpty()
+                && vm.extras().persistentMemory() == null) {
+            return vm.booting();
+        }
+        if (sharesVolumes) {
+            // Another VM may be writing to them, so they are saved with that VM or by themselves.
+            return keep(now, view, Keeping.ownDisks())
+                    .withVolumes(withoutVolumeContent(vm).extras().volumes());
+        }
+        if (vm.linux() != null && view.in(VmState.RUNNING)) {
+            try {
+                return await(member.snapshots().keep(now, vm.name(), new Keeping(true, true, 0)))
+                        .spec();
+            } catch (CompletionException e) {
+                requireUnchanged(view); // Otherwise the guest hangs, and its disks are still worth saving.
+            }
+        }
+        ResolvedSpec saved = keep(now, view, new Keeping(false, true, 0));
+        // A guest flushes before it sleeps, and the host flushes the disks of a container.
+        if (vm.linux() != null
+                && view.in(VmState.RUNNING, VmState.PAUSED)
+                && vm.hypervisor().driver().has(Capability.SAVE_MEMORY)) {
+            warnings.add("VM " + vm.name() + (view.in(VmState.PAUSED) ? " is paused and" : "")
+                    + " did not flush its file systems, so its latest writes may be missing");
+        }
+        return saved;
+    }
+
+    private ResolvedSpec keep(Picture now, VmView view, Keeping how) {
+        try {
+            return await(member.snapshots().keep(now, view.name(), how)).spec();
+        } catch (CompletionException e) {
+            requireUnchanged(view);
+            throw e;
+        }
+    }
+
+    /** Fails with CONFLICT if the VM has changed its state or its host, which explains a failure to save it. */
+    private void requireUnchanged(VmView before) {
+        VmView after = settledView(current(), before.name());
+        if (!after.state().equals(before.state())
+                || after.sinceMs() != before.sinceMs()
+                || after.epoch() != before.epoch()) {
+            throw new ClusterException(ErrorCode.CONFLICT, "its state keeps changing");
+        }
+    }
+
+    private static List<VolumeMount> writableVolumes(ResolvedSpec vm) {
+        return vm.extras().volumes().stream().filter(mount -> !mount.readOnly()).toList();
+    }
+
+    private static ResolvedSpec withoutVolumeContent(ResolvedSpec vm) {
+        return vm.withVolumes(
+                vm.extras().volumes().stream().map(mount -> mount.now(null)).toList());
+    }
+
+    private void addSnapshot(ResolvedSpec vm) {
+        String stem = vm.name().substring(0, Math.min(vm.name().length(), SNAPSHOT_STEM_CHARS)) + "-backup";
+        String name = stem;
+        for (int n = 2;
+                entries.containsKey(Kind.SNAPSHOTS.key(name)) || entries.containsKey(Kind.BASES.key(name));
+                n++) {
+            name = stem + "-" + n;
+        }
+        ResolvedSpec whole = vm.withVolumes(
+                vm.extras().volumes().stream().map(this::withSavedContent).toList());
+        String made = Instant.now().truncatedTo(ChronoUnit.MILLIS).toString();
+        entries.put(
+                Kind.SNAPSHOTS.key(name),
+                Kind.SNAPSHOTS.write(new SnapshotEntry(whole, made, "from a cluster backup", null, 0, 0)
+                        .marked(SnapshotEntry.BACKUP, true)));
+        if (!stopped.containsKey(vm.name())) {
+            warnings.add("VM " + vm.name() + " mounts a host directory, so it is restored as snapshot " + name
+                    + ", without its deployment, rules or memory checkpoints");
+        }
+    }
+
+    private VolumeMount withSavedContent(VolumeMount mount) {
+        BackupState.Volume saved = volumes.get(mount.name());
+        return mount.readOnly() || saved == null
+                ? mount
+                : mount.now(saved.content()).sized(saved.entry().sizeMib());
+    }
+
+    private void saveVolume(String name) {
+        Picture now = current();
+        VolumeEntry volume = VolumeRules.find(now, name);
+        addVolume(
+                now,
+                name,
+                volume.unfilled() != null
+                        ? volume.origin()
+                        : await(contents.read(now, name)).content());
+    }
+
+    private void addVolume(Picture now, String name, String content) {
+        VolumeEntry volume = VolumeRules.find(now, name);
+        volumes.put(name, new BackupState.Volume(volume.movedTo(now.hostName(volume.host())), content));
+    }
+
+    private Picture current() {
+        return await(member.catalog().current());
+    }
+
+    private static <T> T await(CompletionStage<T> stage) {
+        return stage.toCompletableFuture().join();
+    }
+}

@@ -1,0 +1,355 @@
+package dev.stardust.ops.backup;
+
+import dev.stardust.chunk.ring.Batches;
+import dev.stardust.chunk.s3.BucketEntry;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.security.keys.KeyEntries;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Buckets;
+import dev.stardust.ops.volume.VolumeContents;
+import dev.stardust.scheduler.actor.Deploy;
+import dev.stardust.scheduler.actor.Leader;
+import dev.stardust.scheduler.actor.Remove;
+import dev.stardust.vm.actor.VolumeOrder;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.spec.VolumeMount;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.Semaphore;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/**
+ * Adds the content of a backup to this cluster, and starts the VMs that were running. Chunks are read from the bucket as they are needed.
+ * Each step skips the objects that exist, so an interrupted restore can be repeated. Blocks.
+ */
+final class BackupRestorer {
+    /** The setting that names the backup whose restore has not finished. */
+    private static final String STARTED = "restored-backup";
+
+    /** Within the size limit of a transaction, even with the largest values. */
+    private static final int ENTRIES_PER_CHANGE = 8;
+
+    private static final int CONCURRENT_STARTS = 8;
+    private static final int LISTED_CONFLICTS = 5;
+
+    private final Member member;
+    private final VolumeContents contents;
+    private final BucketEntry source;
+    private final BackupState backup;
+    private final boolean hasKey;
+    private final List<String> warnings = new ArrayList<>();
+
+    /** The id of the host that replaces each host of the backup, by name. */
+    private final Map<String, String> hosts = new HashMap<>();
+
+    BackupRestorer(Member member, BucketEntry source, BackupState backup) {
+        this.member = member;
+        this.contents = new VolumeContents(() -> member);
+        this.source = source;
+        this.backup = backup;
+        hasKey = KeyEntries.id(member.registry().now()).equals(Optional.ofNullable(backup.keyId()));
+    }
+
+    /** Describes the backup, and adds the VMs that could not run to the problems with its data. Changes nothing. */
+    Buckets.RestoreResult preview(List<String> dataProblems) {
+        prepare();
+        Picture picture = current();
+        List<VmEntry> missing = Stream.of(backup.vms(), backup.stopped())
+                .flatMap(vms -> vms.values().stream()
+                        .sorted(Comparator.comparing(vm -> vm.ruled().with() != null)))
+                .filter(vm -> !picture.vms().containsKey(vm.spec().name()))
+                .toList();
+        Map<String, String> failures =
+                new RestoreChecks(member).ofVms(picture, missing, vm -> requiredHost(picture, vm));
+        for (VmEntry vm : missing) {
+            vm.spec().extras().volumes().stream()
+                    .map(VolumeMount::name)
+                    .filter(name -> !backup.volumes().containsKey(name)
+                            && !picture.volumes().containsKey(name))
+                    .forEach(name -> failures.put(
+                            vm.spec().name(),
+                            "the backup lacks its volume " + name + ". Create a volume of that name"));
+        }
+        List<String> problems = new ArrayList<>(dataProblems);
+        failures.forEach((vm, why) -> {
+            if (backup.vms().containsKey(vm)) {
+                problems.add("VM " + vm + ": " + why);
+            } else {
+                warnings.add("stopped VM " + vm + " cannot run: " + why);
+            }
+        });
+        return result(problems);
+    }
+
+    private Buckets.RestoreResult result(List<String> problems) {
+        return new Buckets.RestoreResult(source.backup(), source.cluster(), backup.counts(), warnings, problems);
+    }
+
+    /** Refuses a restore that cannot even begin. */
+    private void prepare() {
+        if (!current().find(Kind.SETTINGS, STARTED).equals(Optional.of(source.backup()))) {
+            requireNoConflicts();
+        }
+        assignHosts();
+        warnings.addAll(backup.warnings());
+        if (!hasKey && !backup.keys(Kind.MEMORIES).isEmpty()) {
+            warnings.add("persistent memory starts empty, because this cluster has another key. To keep it, first run"
+                    + " 'stardust cluster encrypt --recovery-key FILE' on a new cluster");
+        }
+    }
+
+    /** Returns the name of the host that a VM is pinned to or that gets its volumes, or an empty string. */
+    private String requiredHost(Picture picture, VmEntry vm) {
+        return Stream.concat(
+                        Stream.ofNullable(vm.host()),
+                        vm.spec().extras().volumes().stream()
+                                .flatMap(mount ->
+                                        Stream.ofNullable(backup.volumes().get(mount.name())))
+                                .map(volume -> volume.entry().host()))
+                .filter(hosts::containsKey)
+                .map(name -> picture.hostName(hosts.get(name)))
+                .findFirst()
+                .orElse("");
+    }
+
+    private void requireNoConflicts() {
+        RegistryState state = member.registry().now();
+        List<String> keys = new ArrayList<>(
+                backup.keys(Kind.IMAGES, Kind.SNAPSHOTS, Kind.BASES, Kind.VOLUME_SNAPSHOTS, Kind.DEPLOYMENTS));
+        backup.volumes().keySet().forEach(name -> keys.add(Kind.VOLUMES.key(name)));
+        backup.vms().keySet().forEach(name -> keys.add(Kind.VMS.key(name)));
+        List<String> taken = keys.stream()
+                .filter(key -> state.get(key).isPresent())
+                .limit(LISTED_CONFLICTS)
+                .toList();
+        if (!taken.isEmpty()) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot restore backup " + source.backup() + ": this cluster already has "
+                            + String.join(", ", taken) + ". Remove them, or restore into a new cluster");
+        }
+    }
+
+    Buckets.RestoreResult run() throws IOException {
+        prepare();
+        member.buckets().state().register(source);
+        await(member.catalog()
+                .change(
+                        "starting a restore",
+                        picture ->
+                                new Change<>(List.of(), List.of(Kind.SETTINGS.put(STARTED, source.backup())), null)));
+        restoreEntries();
+        Map<String, String> failures = new ConcurrentHashMap<>();
+        backup.volumes().forEach((name, volume) -> {
+            try {
+                restoreVolume(name, volume);
+            } catch (ClusterException | CompletionException e) {
+                failures.put("volume " + name, Causes.text(e));
+            }
+        });
+        addVms(backup.vms(), true).forEach((vm, why) -> failures.put("VM " + vm, why));
+        if (!failures.isEmpty()) {
+            StringBuilder message = new StringBuilder(
+                    "the backup was restored in part. Fix these problems, and run the command again:");
+            new TreeMap<>(failures)
+                    .forEach((what, why) ->
+                            message.append('\n').append(what).append(": ").append(why));
+            throw new ClusterException(ErrorCode.REFUSED, message.toString());
+        }
+        // Stopped VMs reserve memory too, so they come last. One that does not fit still has its snapshot.
+        addVms(backup.stopped(), false)
+                .forEach((vm, why) -> warnings.add("stopped VM " + vm + " was restored only as a snapshot: " + why));
+        await(member.catalog()
+                .change(
+                        "finishing a restore",
+                        picture -> new Change<>(List.of(), List.of(Kind.SETTINGS.delete(STARTED)), null)));
+        return result(List.of());
+    }
+
+    /** Volumes that shared a host share one again, because a VM may use several of them. */
+    private void assignHosts() {
+        Picture picture = current();
+        List<String> usable = picture.living().stream()
+                .filter(id -> picture.find(Kind.DRAINS, id).isEmpty())
+                .sorted()
+                .toList();
+        if (usable.isEmpty()) {
+            throw new ClusterException(ErrorCode.REFUSED, "all hosts are drained: run 'stardust node ready HOST'");
+        }
+        Set<String> names = new TreeSet<>();
+        backup.allVms().values().stream()
+                .map(VmEntry::host)
+                .filter(name -> name != null && !name.isEmpty())
+                .forEach(names::add);
+        backup.volumes().forEach((name, volume) -> {
+            names.add(volume.entry().host());
+            picture.find(Kind.VOLUMES, name)
+                    .ifPresent(restored -> hosts.put(volume.entry().host(), restored.host()));
+        });
+        usable.stream()
+                .filter(id -> names.contains(picture.hostName(id)))
+                .forEach(id -> hosts.putIfAbsent(picture.hostName(id), id));
+        for (String name : names) {
+            hosts.putIfAbsent(
+                    name,
+                    Collections.min(usable, Comparator.comparingInt(id -> Collections.frequency(hosts.values(), id))));
+        }
+    }
+
+    private void restoreEntries() {
+        List<String> keys = backup.entries().keySet().stream()
+                .filter(key -> hasKey || !key.startsWith(Kind.MEMORIES.key("")))
+                // Garbage collection deletes a boot set whose image is not restored yet.
+                .sorted(Comparator.comparing(key -> key.startsWith(Kind.FIRST_READS.key(""))))
+                .toList();
+        for (List<String> part : Batches.of(keys, ENTRIES_PER_CHANGE)) {
+            await(member.registry()
+                    .change(
+                            "restoring a backup",
+                            state -> new Change<>(
+                                    part.stream().map(state::unchanged).toList(),
+                                    part.stream()
+                                            .filter(key -> state.get(key).isEmpty())
+                                            .<Op>map(key -> new Op.Put(
+                                                    key, backup.entries().get(key)))
+                                            .toList(),
+                                    null)));
+        }
+    }
+
+    /** The entry is unfilled, which keeps VMs away, until the host has the content. */
+    private void restoreVolume(String name, BackupState.Volume saved) {
+        VolumeEntry volume = saved.entry().movedTo(hosts.get(saved.entry().host()));
+        VolumeEntry unfilled = new VolumeEntry(
+                volume.host(), volume.sizeMib(), saved.content(), true, volume.replicated(), volume.mountable());
+        replaceVolume(name, null, unfilled);
+        Picture picture = current();
+        if (unfilled.equals(picture.volumes().get(name))) {
+            await(contents.send(picture, VolumeOrder.Verb.REPLACE, name, unfilled, saved.content()))
+                    .reply()
+                    .orThrow();
+            replaceVolume(name, unfilled, volume);
+        }
+    }
+
+    private void replaceVolume(String name, VolumeEntry expected, VolumeEntry next) {
+        await(member.catalog()
+                .change(
+                        "restoring volume " + name,
+                        picture -> new Change<>(
+                                List.of(picture.unchanged(Kind.VOLUMES, name)),
+                                Objects.equals(expected, picture.volumes().get(name))
+                                        ? List.of(Kind.VOLUMES.put(name, next))
+                                        : List.of(),
+                                null)));
+    }
+
+    /** Returns why each VM that could not be added was not, by name. */
+    private Map<String, String> addVms(Map<String, VmEntry> vms, boolean starts) {
+        Map<String, String> failures = new ConcurrentSkipListMap<>();
+        addVms(vms, vm -> vm.ruled().with() == null, starts, CONCURRENT_STARTS, failures);
+        addVms(vms, vm -> vm.ruled().with() != null, starts, 1, failures);
+        return failures;
+    }
+
+    /** Deploys each VM by itself, so that one failure does not roll back the others. */
+    private void addVms(
+            Map<String, VmEntry> vms,
+            Predicate<VmEntry> selected,
+            boolean starts,
+            int atOnce,
+            Map<String, String> failures) {
+        Picture picture = current();
+        Semaphore slots = new Semaphore(atOnce);
+        vms.forEach((name, vm) -> {
+            VmEntry existing = picture.vms().get(name);
+            if (existing != null && !starts && !existing.spec().isSameVm(vm.spec())) {
+                failures.put(name, "this cluster has another VM of that name");
+            } else if (existing == null && selected.test(vm)) {
+                slots.acquireUninterruptibly();
+                CompletableFuture.completedStage(vm)
+                        .thenCompose(saved -> add(picture, saved, starts))
+                        .whenComplete((done, failure) -> {
+                            if (failure != null) {
+                                failures.put(name, Causes.text(failure));
+                            }
+                            slots.release();
+                        });
+            }
+        });
+        slots.acquireUninterruptibly(atOnce);
+    }
+
+    private CompletionStage<Void> add(Picture picture, VmEntry saved, boolean starts) {
+        if (!starts) {
+            picture.requireLevel(HostEntry.BACKUP_LEVEL);
+        }
+        for (VolumeMount mount : saved.spec().extras().volumes()) {
+            if (!picture.volumes().containsKey(mount.name())) {
+                return CompletableFuture.failedStage(new ClusterException(
+                        ErrorCode.NOT_FOUND,
+                        "its volume " + mount.name()
+                                + " was not restored. If the backup lacks it, create a volume of that name"));
+            }
+        }
+        VmEntry pinned =
+                hosts.containsKey(saved.host()) ? saved.pinnedTo(picture.hostName(hosts.get(saved.host()))) : saved;
+        VmEntry vm = hasKey ? pinned : pinned.with(pinned.spec().withRegions(null));
+        Leader leader = member.leader();
+        return leader.decide("restoring a VM", replyTo -> Deploy.ofRestored(vm, starts, replyTo))
+                .thenCompose(decision -> leader.follow(decision, progress -> {}))
+                .thenCompose(added -> starts ? requireSecrets(vm) : CompletableFuture.completedStage(null));
+    }
+
+    /** A guest starts without its secrets, but its command does not. The VM is removed, so that a repeated restore starts it. */
+    private CompletionStage<Void> requireSecrets(VmEntry vm) {
+        String name = vm.spec().name();
+        return member.catalog()
+                .current()
+                .thenApplyAsync(
+                        picture -> new RestoreChecks(member)
+                                .ofSecrets(
+                                        picture, vm.spec(), picture.placed(name).host()),
+                        member.blocking())
+                .thenCompose(problem -> problem.isEmpty()
+                        ? CompletableFuture.completedStage(null)
+                        : member.leader()
+                                .decide("removing " + name, replyTo -> new Remove(name, true, replyTo))
+                                .thenAccept(removed -> {
+                                    throw new ClusterException(ErrorCode.REFUSED, problem.get());
+                                }));
+    }
+
+    private Picture current() {
+        return await(member.catalog().current());
+    }
+
+    private static <T> T await(CompletionStage<T> stage) {
+        return stage.toCompletableFuture().join();
+    }
+}

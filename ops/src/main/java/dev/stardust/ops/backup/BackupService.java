@@ -1,0 +1,65 @@
+package dev.stardust.ops.backup;
+
+import dev.stardust.chunk.s3.BackupStore;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Buckets;
+import dev.stardust.ops.resource.Named;
+import java.io.IOException;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.Supplier;
+
+/** Writes, finds and removes the backups in a bucket. Methods block. */
+public record BackupService(Supplier<Member> node) {
+    public Buckets.BackupResult backUp(Buckets.BackupRequest request, Job job) throws IOException {
+        return BackupWriter.backUp(
+                node.get(),
+                new Buckets.BackupRequest(BucketService.normalize(request.url()), request.partial(), request.verify()),
+                job::progress);
+    }
+
+    public List<BackupStore.Listed> backupsIn(String url) throws IOException {
+        return BackupStore.listAll(node.get().buckets().bucket(url));
+    }
+
+    /** Returns the backup with that name, or the latest if the name is null. */
+    BackupStore.Listed find(String url, String name) throws IOException {
+        List<BackupStore.Listed> found = backupsIn(url).stream()
+                .filter(backup -> name == null || backup.name().equals(name))
+                .toList();
+        if (found.isEmpty()) {
+            throw new ClusterException(
+                    ErrorCode.NOT_FOUND,
+                    name == null
+                            ? url + " has no backups: check the bucket and the prefix"
+                            : url + " has no backup " + name + ": see 'stardust cluster backups ls URL'");
+        }
+        if (found.stream().map(BackupStore.Listed::cluster).distinct().count() > 1) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    url
+                            + " has backups of several clusters: choose one from 'stardust cluster backups ls URL' with --backup");
+        }
+        return Collections.max(
+                found, Comparator.comparing(BackupStore.Listed::name).thenComparing(BackupStore.Listed::encrypted));
+    }
+
+    public Named remove(String url, String name) throws IOException {
+        Member member = node.get();
+        String cluster = find(url, name).cluster();
+        if (!cluster.equals(member.identity().cluster())) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot remove backup " + name
+                            + ": it belongs to another cluster. Once nothing needs that cluster's"
+                            + " data, delete clusters/" + cluster + "/ with an S3 client");
+        }
+        new BackupRepository(member, url).register(); // Garbage collection visits only the buckets in use.
+        ScheduledBackups.remove(member, url, name);
+        return new Named(name);
+    }
+}

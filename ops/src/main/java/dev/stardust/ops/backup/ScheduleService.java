@@ -1,0 +1,74 @@
+package dev.stardust.ops.backup;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.member.BackupSchedule;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Buckets;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Picture;
+import java.io.IOException;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+
+/** Reads and changes the schedule that {@link ScheduledBackups} follows. */
+public record ScheduleService(Supplier<Member> node) {
+    private static final int DEFAULT_KEEP_LAST = 7;
+
+    /** Keeps the names of the retained backups within one value of the cluster state. */
+    private static final int MAX_KEPT = 500;
+
+    public CompletionStage<Buckets.Schedule> schedule() {
+        return node.get().catalog().shown().thenApply(this::describeSchedule);
+    }
+
+    /** Blocks. */
+    public Buckets.Schedule removeSchedule() {
+        return changeSchedule(before -> Optional.empty());
+    }
+
+    /** Blocks. */
+    public Buckets.Schedule setSchedule(Buckets.ScheduleRequest request) throws IOException {
+        int keepLast = request.keepLast() == 0 ? DEFAULT_KEEP_LAST : request.keepLast();
+        if (request.everyS() < 1) {
+            throw new ClusterException(ErrorCode.USAGE, "the interval of backups must be at least 1 second");
+        }
+        if (Math.min(keepLast, request.keepDaily()) < 0 || Math.max(keepLast, request.keepDaily()) > MAX_KEPT) {
+            throw new ClusterException(
+                    ErrorCode.USAGE, "the numbers of backups to keep must be between 0 and " + MAX_KEPT);
+        }
+        Buckets.ScheduleRequest settings = new Buckets.ScheduleRequest(
+                BucketService.normalize(request.url()),
+                request.everyS(),
+                keepLast,
+                request.keepDaily(),
+                request.partial(),
+                request.verify());
+        node.get().catalog().now().requireLevel(HostEntry.BACKUP_LEVEL); // Any host may become the leader.
+        new BackupRepository(node.get(), settings.url()).register();
+        return changeSchedule(before -> Optional.of(BackupSchedule.of(settings, before, System.currentTimeMillis())));
+    }
+
+    private Buckets.Schedule changeSchedule(UnaryOperator<Optional<BackupSchedule>> change) {
+        BackupSchedule.update(node.get().catalog(), change);
+        return describeSchedule(
+                node.get().catalog().current().toCompletableFuture().join());
+    }
+
+    private Buckets.Schedule describeSchedule(Picture picture) {
+        String latest = node.get().buckets().state().latestBackup().orElse(null);
+        return BackupSchedule.in(picture)
+                .map(schedule -> new Buckets.Schedule(
+                        schedule.settings(),
+                        Instant.ofEpochMilli(schedule.dueMs(System.currentTimeMillis()))
+                                .truncatedTo(ChronoUnit.SECONDS)
+                                .toString(),
+                        latest,
+                        schedule.problem()))
+                .orElse(new Buckets.Schedule(null, null, latest, ""));
+    }
+}

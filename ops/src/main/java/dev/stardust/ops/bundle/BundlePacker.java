@@ -1,0 +1,117 @@
+package dev.stardust.ops.bundle;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.JobTracker;
+import dev.stardust.ops.api.JobTracker.Limit;
+import dev.stardust.ops.member.FileWork;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.resource.Bundles;
+import dev.stardust.ops.resource.Bundles.Chunks;
+import dev.stardust.ops.resource.Bundles.Contents;
+import dev.stardust.vm.actor.GcRequest;
+import dev.stardust.vm.bundle.ChunkBatch;
+import dev.stardust.vm.bundle.PackedVm;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SaveRestrictions;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.VmPolicy;
+import dev.stardust.vm.spec.GcPolicy;
+import dev.stardust.vm.spec.Keeping;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** Prepares a VM or snapshot for a bundle, and serves its chunks. The client writes the file, so signing keys and passwords never reach the node. */
+public record BundlePacker(Settings settings, Supplier<Member> node, JobTracker jobs) {
+    public CompletionStage<Contents> pack(Bundles.Pack request) {
+        Member member = node.get();
+        return member.catalog().current().thenCompose(picture -> {
+            SnapshotEntry snapshot = picture.all(Kind.SNAPSHOTS).get(request.of());
+            if (snapshot == null && !picture.vms().containsKey(request.of())) {
+                throw new ClusterException(
+                        ErrorCode.NOT_FOUND,
+                        "there is no VM or snapshot named " + request.of()
+                                + ": see 'stardust ps' and 'stardust snapshot ls'");
+            }
+            ResolvedSpec vm = snapshot != null
+                    ? snapshot.whole(request.of())
+                    : picture.vms().get(request.of()).spec();
+            return member.withFiles(() ->
+                            new BootFileStore(settings.name(), member.chunks().tier()).stored(vm))
+                    .thenCompose(stored -> snapshot != null
+                            ? contents(request, stored, snapshot.policy(), snapshot.made())
+                            : collectGarbage(request, picture)
+                                    .thenCompose(collected -> packNow(request, picture, stored)));
+        });
+    }
+
+    private CompletionStage<Void> collectGarbage(Bundles.Pack request, Picture picture) {
+        return GcRequest.beforeSave(
+                GcPolicy.PACK, node.get().hostDesk(), picture, request.of(), !Boolean.FALSE.equals(request.memory()));
+    }
+
+    private CompletionStage<Contents> packNow(Bundles.Pack request, Picture picture, ResolvedSpec now) {
+        if (Boolean.TRUE.equals(request.memory())) {
+            SaveRestrictions.requireSavableMemory(now);
+        }
+        boolean disksAlone = Boolean.FALSE.equals(request.memory()) || SaveRestrictions.savesOnlyDisks(now);
+        PackedVm.of(now, "", disksAlone); // Rejects a VM that cannot be packed, before its state is saved.
+        new BundleRegions(request).requirePackable(picture, now);
+        String made = Instant.now().truncatedTo(ChronoUnit.MILLIS).toString();
+        // Quiesce the guest, because disks without their memory must be consistent by themselves.
+        return node.get()
+                .snapshots()
+                .keepToPack(picture, request.of(), new Keeping(disksAlone && now.linux() != null, disksAlone, 0))
+                .thenCompose(saved -> contents(
+                        request,
+                        saved.spec().withBoot(now.boot()),
+                        VmPolicy.of(picture.vms().get(request.of())),
+                        made));
+    }
+
+    private CompletionStage<Contents> contents(Bundles.Pack request, ResolvedSpec saved, VmPolicy policy, String made) {
+        PackedVm vm =
+                PackedVm.of(saved, made, Boolean.FALSE.equals(request.memory())).withPolicy(policy);
+        if (Boolean.TRUE.equals(request.memory()) && !vm.hasMemory()) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot pack the memory of " + request.of()
+                            + ": it has none, because the VM was not running. Start the VM first, or leave out --with-state");
+        }
+        if (vm.hasMemory() && !vm.secrets().isEmpty() && !request.encrypted()) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "the memory of " + request.of() + " may contain its secrets (" + String.join(", ", vm.secrets())
+                            + "): add --encrypt, or use --disk-only to leave the memory out");
+        }
+        if (saved.extras().volumes().stream().anyMatch(volume -> volume.content() == null)) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot pack " + request.of()
+                            + ": one of its volumes has not been created yet. Start the VM once first");
+        }
+        return vm.hasRegions()
+                ? jobs.run(
+                        Limit.BUNDLE_FILE,
+                        () -> FileWork.done(() -> new BundleRegions(request)
+                                .contents(vm, saved.extras().regions(), node.get(), Member.temporary(settings))))
+                : CompletableFuture.completedStage(new Contents(Json.tree(vm)));
+    }
+
+    public CompletionStage<Chunks> chunks(byte[] asked) {
+        Member member = node.get();
+        ChunkTier ring = member.chunks().tier();
+        List<ChunkId> ids = FileWork.done(() -> ChunkBatch.asked(asked));
+        return ring.bring(ids).thenCompose(here -> member.withFiles(() -> new Chunks(ChunkBatch.answer(ids, ring))));
+    }
+}

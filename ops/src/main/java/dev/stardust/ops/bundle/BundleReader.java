@@ -1,0 +1,203 @@
+package dev.stardust.ops.bundle;
+
+import dev.stardust.chunk.http.HttpAccess;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.security.KeyEnvelope;
+import dev.stardust.cluster.security.KeyWrapper;
+import dev.stardust.ops.api.JobTracker;
+import dev.stardust.ops.api.JobTracker.Limit;
+import dev.stardust.ops.input.Names;
+import dev.stardust.ops.member.FileWork;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.resource.Bundles;
+import dev.stardust.ops.resource.Bundles.Checked;
+import dev.stardust.vm.bundle.BundleContents;
+import dev.stardust.vm.bundle.BundleFile;
+import dev.stardust.vm.bundle.BundleKey;
+import dev.stardust.vm.bundle.PackedVm;
+import dev.stardust.vm.bundle.Signer;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.driver.Capability;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** Opens and decrypts bundles, and checks that this cluster trusts and supports them. */
+public final class BundleReader {
+    private final Settings settings;
+    private final Supplier<Member> node;
+    private final JobTracker jobs;
+    private final HttpAccess web;
+    private KeyEnvelope envelope;
+
+    public BundleReader(Settings settings, Supplier<Member> node, JobTracker jobs, HttpAccess web) {
+        this.settings = settings;
+        this.node = node;
+        this.jobs = jobs;
+        this.web = web;
+    }
+
+    public CompletionStage<Checked> check(Bundles.File request) {
+        Member member = node.get();
+        String path = readable(request.path());
+        return member.catalog()
+                .shown()
+                .thenCompose(picture -> reading(path, () -> {
+                    try (BundleFile file = BundleFile.open(path, web)) {
+                        Signer known = file.signerOf(signers());
+                        PackedVm vm = decrypt(file, request.key()).vm();
+                        return new Checked(
+                                file.root(),
+                                file.signer(),
+                                known == null ? null : known.name(),
+                                vm.vm().name(),
+                                notes(vm, picture));
+                    }
+                }));
+    }
+
+    private static List<String> notes(PackedVm vm, Picture picture) {
+        List<String> notes = new ArrayList<>();
+        if (!canResumeMemory(vm, picture)) {
+            notes.add("the VM boots from its disks: its saved memory needs "
+                    + vm.vm().hypervisor().label() + ", which no host in this cluster has");
+        }
+        if (vm.wants() != null) {
+            notes.add("the VM originally ran with " + vm.wants().options()
+                    + "; here it gets only the options that you pass");
+        }
+        return notes;
+    }
+
+    /** Reads on a separate thread, because a slow read must not occupy the threads that start VMs. */
+    private <T> CompletionStage<T> reading(String where, FileWork<T> work) {
+        return jobs.run(
+                BundleFile.isOnWeb(where) ? Limit.BUNDLE_DOWNLOAD : Limit.BUNDLE_FILE, () -> FileWork.done(work));
+    }
+
+    private String readable(String where) {
+        return BundleFile.isOnWeb(where)
+                ? where
+                : Names.readable(settings, where).toString();
+    }
+
+    List<Signer> signers() throws IOException {
+        return Signer.read(settings.data().resolve(Signer.TRUSTED));
+    }
+
+    /** Returns the offer for which a client seals a bundle's key. */
+    public String offer() {
+        return keyEnvelope().offer();
+    }
+
+    private synchronized KeyEnvelope keyEnvelope() {
+        if (envelope == null) {
+            envelope = new KeyEnvelope();
+        }
+        return envelope;
+    }
+
+    private BundleContents decrypt(BundleFile file, String key) throws IOException {
+        if (key == null) {
+            return file.contents(null);
+        }
+        boolean sealed = key.contains(" ");
+        return file.contents(
+                BundleKey.ofHex(sealed ? HexFormat.of().formatHex(keyEnvelope().openKey(key)) : key));
+    }
+
+    /** Returns whether any host can resume the bundle's memory, as far as that is known before trying. */
+    private static boolean canResumeMemory(PackedVm vm, Picture picture) {
+        return !vm.hasMemory()
+                || picture.all(Kind.HOSTS).values().stream()
+                        .anyMatch(host -> host.hypervisors().contains(vm.vm().hypervisor()));
+    }
+
+    /** A bundle that passed the trust check, and its VM adapted to this cluster. */
+    record Opened(Picture picture, BundleFile file, BundleContents contents, PackedVm vm) {
+        SnapshotEntry snapshot(KeyWrapper keys) throws IOException {
+            return new SnapshotEntry(vm.importedWith(keys), vm.made(), null, null, 0, 0).withPolicy(vm.policy());
+        }
+    }
+
+    interface Use<T> {
+        T of(Opened bundle) throws IOException;
+    }
+
+    <T> CompletionStage<T> opened(Bundles.Import request, Use<T> use) {
+        Member member = node.get();
+        String path = readable(request.path());
+        return member.catalog()
+                .current()
+                .thenCompose(picture -> reading(path, () -> {
+                    try (BundleFile file = BundleFile.open(path, web)) {
+                        requireTrust(file, request);
+                        BundleContents contents = decrypt(file, request.key());
+                        PackedVm packed = contents.vm();
+                        if (packed.vm().linux() != null && packed.vm().linux().layered()) {
+                            picture.requireLevel(HostEntry.DENSITY_LEVEL);
+                        }
+                        if (packed.vm().hypervisor().has(Capability.HOST_KERNEL)) {
+                            picture.requireLevel(HostEntry.DENSITY_LEVEL);
+                            requireMountable(file);
+                        }
+                        if (!packed.vm().boot().files().isEmpty()) {
+                            picture.requireLevel(HostEntry.HANDOVER_LEVEL);
+                        }
+                        if (packed.hasPersistentMemory()) {
+                            picture.requireLevel(HostEntry.PERSISTENT_MEMORY_LEVEL);
+                        }
+                        PackedVm vm = withSecrets(
+                                canResumeMemory(packed, picture) ? packed : packed.disksAlone(), request.secrets());
+                        return use.of(new Opened(picture, file, contents, vm));
+                    }
+                }));
+    }
+
+    private void requireMountable(BundleFile file) throws IOException {
+        if (file.signerOf(signers()) == null) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    file
+                            + " holds a container, whose disks a host mounts only if a trusted key signed them. Pack it with --sign, and add the signer's stardust-public-key line to "
+                            + settings.data().resolve(Signer.TRUSTED));
+        }
+    }
+
+    private void requireTrust(BundleFile file, Bundles.Import request) throws IOException {
+        if (!file.root().equals(request.root())) {
+            throw new ClusterException(ErrorCode.CONFLICT, file + " has changed since it was checked: try again");
+        }
+        if ((settings.trustedOnly() || request.trustedOnly()) && file.signerOf(signers()) == null) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    file + (file.isSigned() ? " is signed by " + file.signer() + ", a key that" : " is not signed, and")
+                            + " host " + settings.name()
+                            + (file.isSigned() ? " does not trust" : " accepts only bundles signed by a trusted key")
+                            + ". To trust a signer, add the signer's stardust-public-key line to "
+                            + settings.data().resolve(Signer.TRUSTED));
+        }
+    }
+
+    private static PackedVm withSecrets(PackedVm vm, Map<String, String> files) {
+        Map<String, String> given = files == null ? Map.of() : files;
+        if (!given.keySet().equals(vm.secrets())) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    vm.secrets().isEmpty()
+                            ? "VM " + vm.vm().name() + " takes no secrets: leave out --secret"
+                            : "VM " + vm.vm().name() + " takes the secrets " + String.join(", ", vm.secrets())
+                                    + ": pass each with --secret NAME=FILE, where FILE is on the VM's host");
+        }
+        return vm.withSecrets(given);
+    }
+}

@@ -1,0 +1,58 @@
+package dev.stardust.ops.bundle;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.security.KeyEnvelope;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Bundles;
+import dev.stardust.vm.bundle.PackedVm;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.MemoryEntry;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.persistence.StoredSaves;
+import dev.stardust.vm.spec.StoredSave;
+import java.io.IOException;
+import java.nio.file.Path;
+
+/** Decides whether a bundle includes the regions of a VM's persistent memory, and prepares them for it. */
+record BundleRegions(Bundles.Pack request) {
+    /** Rejects a request that cannot succeed, before the VM is paused and saved. */
+    void requirePackable(Picture picture, ResolvedSpec vm) {
+        if (vm.extras().persistentMemory() != null
+                && MemoryEntry.of(picture, vm).isPresent()) {
+            requireProtection();
+        }
+    }
+
+    private void requireProtection() {
+        if (!request.encrypted() && !Boolean.FALSE.equals(request.memory())) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot pack " + request.of()
+                            + ": only an encrypted bundle can hold persistent memory. Add --encrypt, or use --disk-only"
+                            + " to pack only the disks");
+        }
+        if (request.encrypted() && request.offer() == null) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot pack the persistent memory of " + request.of()
+                            + ": the request has no 'offer' for its key. Upgrade the stardust command");
+        }
+    }
+
+    /**
+     * Returns the response for a saved VM with regions. They are encrypted again, because the saved file has the VM's
+     * own key and older content. Blocks.
+     */
+    Bundles.Contents contents(PackedVm vm, StoredSave saved, Member member, Path temporary) throws IOException {
+        requireProtection();
+        if (!request.encrypted()) {
+            return new Bundles.Contents(Json.tree(vm.withRegions(StoredSave.EMPTY)));
+        }
+        StoredSave copy = new StoredSaves(member.chunks().tier(), member.keys(), temporary).reencrypt(saved);
+        return new Bundles.Contents(
+                Json.tree(vm.withRegions(copy)),
+                KeyEnvelope.sealKey(member.keys().unwrap(copy.key(), copy.manifest()), request.offer()));
+    }
+}

@@ -1,0 +1,140 @@
+package dev.stardust.ops.bundle;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.deployment.VmStarter;
+import dev.stardust.ops.image.PublishedImages;
+import dev.stardust.ops.input.Names;
+import dev.stardust.ops.input.UploadStore;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.resource.Bundles;
+import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.ops.resource.Named;
+import dev.stardust.ops.snapshot.VmCloner;
+import dev.stardust.ops.snapshot.VmRestorer;
+import dev.stardust.scheduler.snapshot.SnapshotDesk;
+import dev.stardust.vm.bundle.BundleFile;
+import dev.stardust.vm.bundle.BundleIntake;
+import dev.stardust.vm.bundle.BundleSupply;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** Starts a VM from a bundle, or imports the bundle as a snapshot. */
+public final class BundleRunner {
+    private final Settings settings;
+    private final UploadStore uploads;
+    private final Supplier<Member> node;
+    private final BundleReader reader;
+    private final VmStarter starter;
+    private final BundleIntake forRuns = new BundleIntake();
+
+    public BundleRunner(
+            Settings settings, UploadStore uploads, Supplier<Member> node, BundleReader reader, VmStarter starter) {
+        this.settings = settings;
+        this.uploads = uploads;
+        this.node = node;
+        this.reader = reader;
+        this.starter = starter;
+    }
+
+    public CompletionStage<Plan> run(Bundles.Run request, Job job) {
+        Bundles.Import source = new Bundles.Import(
+                request.path(), request.root(), request.key(), request.trustedOnly(), request.secrets(), null);
+        ObjectNode vm =
+                request.vm() instanceof ObjectNode given ? given.deepCopy() : JsonNodeFactory.instance.objectNode();
+        return reader.opened(source, bundle -> run(bundle, vm, job))
+                .thenCompose(started -> started)
+                .thenApplyAsync(
+                        plan -> deleteUpload(request.path(), plan), node.get().blocking());
+    }
+
+    private CompletionStage<Plan> run(BundleReader.Opened bundle, ObjectNode wanted, Job job) throws IOException {
+        Member member = node.get();
+        Picture picture = bundle.picture();
+        ResolvedSpec packed = bundle.vm().vm();
+        String name = wanted.path("name").asText(packed.name());
+        VmRestorer.requireSnapshotSupport(picture);
+        VmCloner.requireFree(picture, name);
+        if (wanted.hasNonNull("host")) {
+            picture.hostNamed(wanted.path("host").asText());
+        }
+        if (wanted.has("volumes")
+                && (bundle.vm().hasMemory()
+                        || wanted.path("volumes").findValues("folder").size()
+                                < wanted.path("volumes").size())) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "cannot use -v with " + bundle.file()
+                            + ": a bundle accepts no additional volumes, and accepts host directories only if it was"
+                            + " packed with --disk-only");
+        }
+        wanted.put("name", name).put("base", packed.name());
+        SnapshotEntry snapshot = bundle.snapshot(member.keys());
+        String root = bundle.file().root();
+
+        if (forRuns.knows(root, bundle.vm()) || !loadsLazily(bundle)) {
+            forRuns.take(root, bundle.contents(), bundle.vm(), member.chunks().tier(), job::progress);
+            return starter.run(wanted, snapshot, job);
+        }
+        try (BundleSupply supply = new BundleSupply(bundle.contents(), bundle.vm(), member.chunks())) {
+            supply.offer();
+            CompletableFuture<Plan> started = starter.run(wanted, snapshot, job).toCompletableFuture();
+            new LazyBundleRun(member, picture, name, packed, job).readWhileStarting(supply, started);
+            forRuns.note(root, bundle.vm());
+            return started;
+        }
+    }
+
+    private boolean loadsLazily(BundleReader.Opened bundle) throws IOException {
+        long leastBytes = settings.lazyFromBytes()
+                / (BundleFile.isOnWeb(bundle.file().toString()) ? PublishedImages.WEB_DIVISOR : 1);
+        return bundle.contents().rawBytes() >= leastBytes && bundle.file().signerOf(reader.signers()) != null;
+    }
+
+    public CompletionStage<Named> importSnapshot(Bundles.Import request, Job job) {
+        if (request.name() != null) {
+            Names.require("a snapshot", request.name());
+        }
+        return reader.opened(request, bundle -> {
+                    SnapshotDesk.requireNew(
+                            bundle.picture(),
+                            request.name() == null ? bundle.vm().vm().name() : request.name());
+                    // Copy every chunk, which also repairs hosts that lack their replicas.
+                    bundle.contents().copy(bundle.vm(), node.get().chunks().tier(), job::progress);
+                    return bundle.snapshot(node.get().keys());
+                })
+                .thenCompose(moment -> {
+                    String name = request.name() == null ? moment.spec().name() : request.name();
+                    return node.get().snapshots().register("registering snapshot " + name, picture -> {
+                        SnapshotDesk.requireNew(picture, name);
+                        return new Change<>(
+                                List.of(picture.unchanged(Kind.SNAPSHOTS, name), picture.unchanged(Kind.BASES, name)),
+                                List.of(Kind.SNAPSHOTS.put(name, moment)),
+                                new Named(name));
+                    });
+                })
+                .thenApplyAsync(
+                        named -> deleteUpload(request.path(), named), node.get().blocking());
+    }
+
+    /** Deletes the bundle file if it was uploaded for this request. */
+    private <T> T deleteUpload(String path, T answer) {
+        if (!BundleFile.isOnWeb(path)) {
+            uploads.deleteIfUploaded(Path.of(path));
+        }
+        return answer;
+    }
+}

@@ -1,0 +1,112 @@
+package dev.stardust.ops.cluster;
+
+import dev.stardust.chunk.store.StoreStats;
+import dev.stardust.cluster.ring.RingSnapshot;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.SingleCount;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Nodes.Cluster;
+import dev.stardust.vm.catalog.CopyEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** Reports the cluster's leader, size and replication progress. */
+public record ClusterStatus(Supplier<Member> node) {
+    static CompletionStage<Picture> shown(Member member, boolean cutOff) {
+        return cutOff
+                ? CompletableFuture.completedStage(member.catalog().now())
+                : member.catalog().shown();
+    }
+
+    public CompletionStage<Cluster> cluster() {
+        Member member = node.get();
+        boolean cutOff = member.lacksMajority();
+        return shown(member, cutOff).thenApply(picture -> {
+            StoreStats stats = member.store().stats();
+            Optional<RingSnapshot> ring =
+                    member.registry().now().get(RingSnapshot.KEY).map(e -> RingSnapshot.fromJson(e.value()));
+            return new Cluster(
+                    member.identity().cluster(),
+                    member.registry()
+                            .leader()
+                            .filter(known -> !cutOff)
+                            .map(picture::hostName)
+                            .orElse(Nodes.NO_LEADER),
+                    member.registry().leaderTerm().orElse(0),
+                    picture.hosts().size(),
+                    picture.living().size(),
+                    picture.vms().size(),
+                    picture.all(Kind.IMAGES).size(),
+                    stats.chunks(),
+                    stats.storedBytes(),
+                    ring.map(RingSnapshot::epoch).orElse(null),
+                    ring.map(RingSnapshot::replication).orElse(null),
+                    ring.map(now -> copying(picture, CopyEntry.due(now, picture)))
+                            .orElse(null),
+                    member.speaksTls(),
+                    ring.map(now -> singleCopies(member, picture, CopyEntry.due(now, picture)))
+                            .orElse(null),
+                    picture.full().stream().map(picture::hostName).sorted().toList(),
+                    switching(member, picture));
+        });
+    }
+
+    /** Returns the hosts that still accept plain text, or null unless a switch to TLS is unfinished. */
+    private static List<Nodes.Switching> switching(Member member, Picture picture) {
+        if (picture.find(Kind.SETTINGS, Kind.SECURED_BY).isEmpty()) {
+            return null;
+        }
+        // An older version reports no stage. If it is alive while this node rejects plain text, it must be using TLS.
+        Set<String> secure = member.tlsStage().takesPlainText() ? Set.of() : picture.living();
+        List<Nodes.Switching> behind = picture.hosts().entrySet().stream()
+                .filter(host -> host.getValue().tls() != null || !secure.contains(host.getKey()))
+                .map(Map.Entry::getValue)
+                .filter(host -> host.tlsStage().takesPlainText())
+                .map(host -> new Nodes.Switching(host.name(), host.tlsStage().label()))
+                .sorted(Comparator.comparing(Nodes.Switching::host))
+                .toList();
+        return behind.isEmpty() ? null : behind;
+    }
+
+    /** Adds up the counts that the hosts reported, without reading any chunk. */
+    private static Nodes.SingleCopies singleCopies(Member member, Picture picture, CopyEntry due) {
+        if (picture.living().equals(Set.of(member.identity().hostId()))) {
+            return new Nodes.SingleCopies(member.store().stats().chunks(), List.of());
+        }
+        long chunks = 0;
+        List<String> uncounted = new ArrayList<>();
+        for (String host : picture.living()) {
+            if (picture.find(Kind.COPIES, host)
+                    .filter(told -> told.percentOf(due) == 100)
+                    .isEmpty()) {
+                OptionalLong told = SingleCount.toldBy(host, member.registry().now(), due);
+                chunks += told.orElse(0);
+                if (told.isEmpty()) {
+                    uncounted.add(picture.hostName(host));
+                }
+            }
+        }
+        return new Nodes.SingleCopies(chunks, uncounted);
+    }
+
+    private static List<Nodes.Copying> copying(Picture picture, CopyEntry due) {
+        return picture.living().stream()
+                .map(host -> {
+                    CopyEntry told = picture.find(Kind.COPIES, host)
+                            .orElse(due.at(0, "its Stardust version does not replicate chunks: upgrade it"));
+                    return new Nodes.Copying(picture.hostName(host), told.percentOf(due), told.problem());
+                })
+                .filter(host -> host.percent() < 100)
+                .toList();
+    }
+}

@@ -1,0 +1,139 @@
+package dev.stardust.ops.cluster;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.ManifestStore;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Usage;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.StoredFile;
+import dev.stardust.vm.dedup.HostUsage;
+import dev.stardust.vm.spec.VolumeMount;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+/** Measures the cluster's disk usage, and blocks meanwhile. One instance computes one response. */
+final class DiskUsage {
+    private static final Duration TIMEOUT = Duration.ofSeconds(20);
+
+    private final Member member;
+    private final Picture picture;
+    private final List<String> warnings = new ArrayList<>();
+    private final Map<String, Long> manifestBytes = new HashMap<>();
+
+    DiskUsage(Member member, Picture picture) {
+        this.member = member;
+        this.picture = picture;
+    }
+
+    Usage.DiskSpace measure() {
+        Map<String, HostUsage.Report> reports = askHosts();
+        Collection<HostUsage.Report> all = reports.values();
+        List<Usage.TypeSpace> types = List.of(
+                type("images", Kind.IMAGES, image -> image.manifests().stream()),
+                type("kernels", Kind.KERNELS, kernel -> Stream.of(kernel.image(), kernel.modules())
+                        .filter(Objects::nonNull)
+                        .map(StoredFile::manifest)),
+                new Usage.TypeSpace(
+                        "VMs",
+                        all.stream().mapToInt(HostUsage.Report::vms).sum(),
+                        all.stream().mapToLong(HostUsage.Report::vmBytes).sum()),
+                new Usage.TypeSpace(
+                        "volumes",
+                        all.stream().mapToInt(HostUsage.Report::volumes).sum(),
+                        all.stream().mapToLong(HostUsage.Report::volumeBytes).sum()),
+                type("snapshots", Kind.SNAPSHOTS, snapshot -> manifests(snapshot.stored())),
+                type("volume snapshots", Kind.VOLUME_SNAPSHOTS, snapshot -> Stream.of(snapshot.content())),
+                type("bases", Kind.BASES, base -> manifests(base.disks(), base.memory())),
+                type("cached boots", Kind.BOOTS, boot -> manifests(boot.spec())));
+        List<Usage.HostSpace> hosts = new ArrayList<>();
+        reports.forEach((host, report) ->
+                hosts.add(new Usage.HostSpace(host, report.chunkBytes(), report.deltaBytes(), report.layerBytes())));
+        if (member.chunks().remote().isPresent()) {
+            warnings.add(
+                    "chunks that are only in the bucket are not counted as stored, so the ratio can be too high. See 'stardust tier status'");
+        }
+        long logical = types.stream().mapToLong(Usage.TypeSpace::logicalBytes).sum();
+        long stored = hosts.stream()
+                .mapToLong(host -> host.chunkBytes() + host.writableBytes() + host.layerBytes())
+                .sum();
+        return new Usage.DiskSpace(
+                logical, stored, stored == 0 ? 0 : (double) logical / stored, types, hosts, warnings);
+    }
+
+    private Map<String, HostUsage.Report> askHosts() {
+        Map<String, CompletionStage<HostUsage.Report>> asked = new TreeMap<>();
+        picture.hosts().forEach((id, host) -> {
+            if (!picture.living().contains(id)) {
+                warnings.add("host " + host.name() + " is not counted: it "
+                        + picture.stateOf(id).words());
+            } else if (host.level() < HostEntry.STORAGE_LEVEL) {
+                warnings.add("host " + host.name() + " is not counted: it runs an older version of Stardust");
+            } else {
+                asked.put(
+                        host.name(),
+                        member.hosts()
+                                .ask(id, HostUsage.NAME, TIMEOUT, "measuring disk usage", HostUsage.Measure::new));
+            }
+        });
+        Map<String, HostUsage.Report> reports = new TreeMap<>();
+        asked.forEach((host, response) -> {
+            try {
+                HostUsage.Report report = response.toCompletableFuture().join();
+                reports.put(host, report);
+                if (!report.error().isEmpty()) {
+                    warnings.add("host " + host + " is counted only in part: " + report.error());
+                }
+            } catch (CompletionException e) {
+                warnings.add("host " + host + " is not counted: " + Causes.text(e));
+            }
+        });
+        return reports;
+    }
+
+    private static Stream<String> manifests(ResolvedSpec vm) {
+        return Stream.concat(
+                manifests(vm.disks(), vm.memory()),
+                vm.extras().volumes().stream().map(VolumeMount::content));
+    }
+
+    private static Stream<String> manifests(List<ResolvedSpec.Disk> disks, String memory) {
+        return Stream.concat(disks.stream().map(ResolvedSpec.Disk::manifest), Stream.ofNullable(memory));
+    }
+
+    private <T> Usage.TypeSpace type(String name, Kind<T> kind, Function<T, Stream<String>> manifests) {
+        Collection<T> objects = picture.all(kind).values();
+        long bytes = objects.stream()
+                .flatMap(manifests)
+                .filter(Objects::nonNull)
+                .mapToLong(manifest -> manifestBytes.computeIfAbsent(manifest, id -> dataBytes(name, id)))
+                .sum();
+        return new Usage.TypeSpace(name, objects.size(), bytes);
+    }
+
+    private long dataBytes(String type, String manifest) {
+        ChunkId root = ChunkId.ofHex(manifest);
+        try {
+            return root.isZero()
+                    ? 0
+                    : ManifestStore.read(root, member.chunks().tier()).dataBytes();
+        } catch (IOException e) {
+            warnings.add("one of the " + type + " is not counted: " + e.getMessage());
+            return 0;
+        }
+    }
+}

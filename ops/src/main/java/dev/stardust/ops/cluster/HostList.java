@@ -1,0 +1,83 @@
+package dev.stardust.ops.cluster;
+
+import dev.stardust.ops.member.IncompleteHost;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Nodes.Host;
+import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.scheduler.placement.Overcommit;
+import dev.stardust.vm.catalog.Picture;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+/** Lists the hosts of the cluster with their roles and states. */
+public record HostList(Supplier<Member> node) {
+    public CompletionStage<Host[]> hosts() {
+        Member member = node.get();
+        boolean cutOff = member.lacksMajority();
+        return ClusterStatus.shown(member, cutOff).thenApply(picture -> {
+            List<String> voters = member.registry().voters();
+            String leader = member.registry().leader().orElse("");
+            return Stream.concat(
+                            HostView.of(picture).stream()
+                                    .map(view -> host(member, picture, view, role(view.id(), leader, voters), cutOff)),
+                            IncompleteHost.all(picture, member.registry().peers()).stream()
+                                    .map(host -> incomplete(host, role(host.id(), leader, voters))))
+                    .toArray(Host[]::new);
+        });
+    }
+
+    private static Host incomplete(IncompleteHost host, String role) {
+        String reason = (host.joining() ? "if its join was interrupted, run" : "its join or leave was interrupted: run")
+                + " 'stardust node rm " + host.name() + "'";
+        return new Host(
+                host.id(),
+                host.name(),
+                host.joining() ? "joining" : "incomplete",
+                host.address(),
+                host.address().isEmpty() ? "none" : role,
+                0,
+                0,
+                0,
+                0,
+                "",
+                reason);
+    }
+
+    private static String role(String host, String leader, List<String> voters) {
+        return host.equals(leader) ? "leader" : voters.contains(host) ? "voter" : "listener";
+    }
+
+    private static Host host(Member member, Picture picture, HostView view, String role, boolean cutOff) {
+        var entry = picture.hosts().get(view.id());
+        String drained = view.drained() ? "; drained" : "";
+        return new Host(
+                view.id(),
+                view.name(),
+                view.state().label(),
+                entry.address().host() + ":" + entry.address().httpPort(),
+                role,
+                view.vms(),
+                view.memoryMib(),
+                view.freeMib(),
+                entry.cpus(),
+                String.join(", ", view.hypervisors()),
+                switch (view.state()) {
+                    case ALIVE ->
+                        cutOff ? "last known state: a majority of the voters is unreachable" : remark(picture, view);
+                    case STOPPED -> "its node was stopped; its VMs keep running" + drained;
+                    case DEAD -> member.whyLost(view.id()).orElse("its lease ended") + drained;
+                });
+    }
+
+    private static String remark(Picture picture, HostView view) {
+        if (view.diskFull()) {
+            return view.drained() ? "drained; its disk is full" : "its disk is full";
+        }
+        if (Overcommit.shortage(picture, view.id()).isPresent()) {
+            return view.drained() ? "drained; short of memory" : "short of memory";
+        }
+        return view.drained() ? "drained" : "";
+    }
+}

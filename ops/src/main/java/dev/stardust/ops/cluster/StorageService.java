@@ -1,0 +1,45 @@
+package dev.stardust.ops.cluster;
+
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.ops.api.JobTracker;
+import dev.stardust.ops.api.JobTracker.Limit;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Upkeep;
+import dev.stardust.ops.resource.Usage;
+import dev.stardust.scheduler.collect.Collector;
+import dev.stardust.vm.catalog.Kind;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** Measures the cluster's disk usage, and frees unused chunks. */
+public record StorageService(Supplier<Member> node, JobTracker jobs) {
+    public CompletionStage<Upkeep.Freed> prune(boolean boots) {
+        Member member = node.get();
+        return jobs.limit(Limit.PRUNE, () -> member.catalog()
+                .change("preparing garbage collection", picture -> {
+                    Collector.requireAll(picture); // Before any cached boot is deleted.
+                    return new Change<>(
+                            List.of(),
+                            picture.all(Kind.BOOTS).keySet().stream()
+                                    .filter(key -> boots)
+                                    .map(Kind.BOOTS::delete)
+                                    .toList(),
+                            null);
+                })
+                .thenCompose(forgotten -> jobs.run(() -> new Upkeep.Freed(
+                        member.keepers().collector().collect(0),
+                        member.buckets().versioned().stream()
+                                .map(bucket -> "no space was freed in " + bucket
+                                        + ": the bucket is versioned, so it keeps deleted objects."
+                                        + " Add a lifecycle rule that expires noncurrent versions")
+                                .toList()))));
+    }
+
+    public CompletionStage<Usage.DiskSpace> usage() {
+        Member member = node.get();
+        return member.catalog()
+                .shown()
+                .thenCompose(picture -> jobs.run(() -> new DiskUsage(member, picture).measure()));
+    }
+}

@@ -1,0 +1,156 @@
+package dev.stardust.ops.deployment;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.input.Names;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Deployments.Limits;
+import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.ops.resource.Named;
+import dev.stardust.ops.vm.VmService;
+import dev.stardust.vm.catalog.DeploymentStatus;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Quota;
+import dev.stardust.vm.catalog.Revision;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** Scales, rolls back and removes an existing deployment, and sets its quota. */
+public record DeploymentChanges(
+        Supplier<Member> node, VmService vms, DeploymentService deployments, DeploymentViews views) {
+    private CompletionStage<NavigableMap<Integer, Revision>> history(String name) {
+        return node.get().catalog().current().thenApply(picture -> {
+            picture.require(Kind.DEPLOYMENTS, "deployment", name);
+            picture.requireUpgraded();
+            NavigableMap<Integer, Revision> all = Revision.all(picture, name);
+            if (all.isEmpty()) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "deployment " + name
+                                + " has no stored file, because an older Stardust deployed it: run 'stardust deploy FILE'"
+                                + " once more");
+            }
+            return all;
+        });
+    }
+
+    public CompletionStage<Plan> scale(String name, Map<String, Integer> counts, Job job) {
+        if (counts == null || counts.isEmpty() || counts.values().stream().anyMatch(Objects::isNull)) {
+            throw new ClusterException(
+                    ErrorCode.USAGE, "the request needs the field 'counts', with a replica count for each name");
+        }
+        return history(name).thenCompose(all -> {
+            Revision last = all.lastEntry().getValue();
+            Map<String, Integer> both = new TreeMap<>(last.counts());
+            both.putAll(counts);
+            return redeploy(
+                    last,
+                    both,
+                    counts.keySet(),
+                    "scale to " + new TreeMap<>(counts).toString().replaceAll("[{}]", ""),
+                    job);
+        });
+    }
+
+    public CompletionStage<Plan> rollBack(String name, Integer number, Job job) {
+        return history(name).thenCompose(all -> {
+            Integer wanted = number == null ? previousRevision(all) : number;
+            if (wanted == null || !all.containsKey(wanted)) {
+                throw new ClusterException(
+                        ErrorCode.NOT_FOUND,
+                        "deployment " + name + " has no " + (number == null ? "earlier revision" : "revision " + number)
+                                + ": see 'stardust deployment history " + name + "'");
+            }
+            return redeploy(all.get(wanted), all.get(wanted).counts(), Set.of(), "rollback to " + wanted, job);
+        });
+    }
+
+    /**
+     * Returns the latest revision that differs from the current one, or null. A rolled-back update repeats a revision.
+     */
+    static Integer previousRevision(NavigableMap<Integer, Revision> all) {
+        Revision now = all.lastEntry().getValue();
+        return all.descendingMap().entrySet().stream()
+                .filter(old -> !Arrays.equals(old.getValue().packed(), now.packed())
+                        || !old.getValue().counts().equals(now.counts()))
+                .map(Map.Entry::getKey)
+                .findFirst()
+                .orElse(null);
+    }
+
+    private CompletionStage<Plan> redeploy(
+            Revision file, Map<String, Integer> counts, Set<String> scaled, String note, Job job) {
+        return deployments.deployAgain(
+                Revision.of(file.file(), file.text(), counts, note, true, Set.of()), scaled, job);
+    }
+
+    public CompletionStage<Limits> setQuota(String name, Limits wanted) {
+        Names.require("a deployment", name);
+        if ((wanted.vms() != null && wanted.vms() < 0) || (wanted.memoryMib() != null && wanted.memoryMib() < 0)) {
+            throw new ClusterException(
+                    ErrorCode.USAGE, "a quota cannot be negative: use a positive number, or 0 for no limit");
+        }
+        return node.get().catalog().change("setting the quota of " + name, picture -> {
+            picture.requireUpgraded();
+            Quota before = picture.find(Kind.QUOTAS, name).orElse(new Quota(0, 0));
+            Quota quota = new Quota(
+                    Objects.requireNonNullElse(wanted.vms(), before.vms()),
+                    Objects.requireNonNullElse(wanted.memoryMib(), before.memoryMib()));
+            Op write = quota.equals(new Quota(0, 0)) ? Kind.QUOTAS.delete(name) : Kind.QUOTAS.put(name, quota);
+            return new Change<>(
+                    List.of(picture.unchanged(Kind.QUOTAS, name)),
+                    quota.equals(before) ? List.of() : List.of(write),
+                    DeploymentViews.limits(quota));
+        });
+    }
+
+    /** Removes no VM unless all of them may be removed. */
+    public CompletionStage<Named> remove(String name, boolean force) {
+        return views.get(name)
+                .thenCompose(details -> {
+                    details.vms().stream()
+                            .filter(vm -> !force
+                                    && !Set.of("stopped", "ended", "failed").contains(vm.state()))
+                            .findFirst()
+                            .ifPresent(vm -> {
+                                throw new ClusterException(
+                                        ErrorCode.CONFLICT,
+                                        "cannot remove deployment " + name + ": VM " + vm.name() + " is " + vm.state()
+                                                + ". Stop its VMs first, or add --force");
+                            });
+                    return CompletableFuture.allOf(details.vms().stream()
+                            .map(vm -> vms.remove(vm.name(), force).toCompletableFuture())
+                            .toArray(CompletableFuture[]::new));
+                })
+                .thenCompose(gone -> node.get().catalog().change("removing deployment " + name, picture -> {
+                    if (picture.vms().values().stream()
+                            .anyMatch(vm -> vm.deployment().equals(name))) {
+                        throw new ClusterException(
+                                ErrorCode.CONFLICT,
+                                "cannot remove deployment " + name + ": it was deployed again during the removal");
+                    }
+                    List<Op> then = new ArrayList<>(List.of(Kind.DEPLOYMENTS.delete(name), Kind.QUOTAS.delete(name)));
+                    then.add(Kind.ROLLOUTS.delete(name));
+                    DeploymentStatus.stepKeys(picture, name).forEach(key -> then.add(Kind.ROLLOUT_STEPS.delete(key)));
+                    Revision.all(picture, name)
+                            .keySet()
+                            .forEach(number -> then.add(Kind.REVISIONS.delete(Revision.name(name, number))));
+                    return new Change<>(
+                            List.of(picture.unchanged(Kind.DEPLOYMENTS, name), picture.unchanged(Kind.ROLLOUTS, name)),
+                            then,
+                            new Named(name));
+                }));
+    }
+}

@@ -1,0 +1,136 @@
+package dev.stardust.ops.deployment;
+
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.input.SpecParser;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Deployments.Change;
+import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.ops.resource.Deployments.Valid;
+import dev.stardust.scheduler.actor.DeployOptions;
+import dev.stardust.scheduler.actor.DeploymentPlan;
+import dev.stardust.scheduler.actor.VmChange;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.spec.DeploymentSpec;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+
+/** Validates, plans and deploys deployment files. */
+public record DeploymentService(Supplier<Member> node, SpecResolver resolver, VmStarter starter) {
+    private static final long PLAN_LIFE_MS = TimeUnit.HOURS.toMillis(1);
+
+    public CompletionStage<Valid> validate(String file, String text) {
+        DeploymentSpec spec = SpecParser.parse(file, text, Map.of());
+        return resolver.resolved(spec, spec.name(), "", null)
+                .thenApply(wanted -> new Valid(spec.vms().size()));
+    }
+
+    /** With {@code keeps}, the plan is stored for {@link #apply}. */
+    public CompletionStage<Plan> plan(String file, String text, Revision revision, boolean keeps) {
+        DeploymentSpec spec = SpecParser.parse(file, text, Map.of());
+
+        return resolver.resolved(spec, spec.name(), "", null)
+                .thenCompose(wanted -> resolver.withLiveChanges(spec, wanted, revision, Set.of()))
+                .thenCompose(wanted -> {
+                    DeploymentPlan plan = DeploymentPlan.of(
+                            wanted.picture(),
+                            spec.name(),
+                            wanted.vms(),
+                            SpecResolver.options(spec, wanted, revision, null, Set.of()));
+                    Plan told = SpecResolver.describe(wanted, spec.name(), plan.changes());
+                    if (!keeps) {
+                        return CompletableFuture.completedStage(told);
+                    }
+                    wanted.picture().requireUpgraded();
+                    revision.text(); // Rejects a file that is too large to store.
+                    String lease = "plan-" + plan.id();
+                    return node.get()
+                            .catalog()
+                            .change(
+                                    "storing a plan",
+                                    picture -> new dev.stardust.cluster.registry.Change<>(
+                                            List.of(),
+                                            List.of(
+                                                    new Op.LeaseRenew(lease, PLAN_LIFE_MS),
+                                                    new Op.Put(
+                                                            Kind.PLANS.key(plan.id()),
+                                                            Kind.PLANS.write(revision),
+                                                            lease)),
+                                            new Plan(told.deployment(), told.changes(), null, null, null, plan.id())));
+                });
+    }
+
+    public CompletionStage<Plan> apply(String id, String by, Job job) {
+        return node.get().catalog().current().thenCompose(picture -> {
+            Revision planned = picture.find(Kind.PLANS, id)
+                    .orElseThrow(() -> new ClusterException(
+                            ErrorCode.NOT_FOUND,
+                            "there is no plan " + id
+                                    + " (plans expire after one hour): create one with 'stardust plan FILE'"));
+            return deploy(planned.text(), planned.noted(planned.note() + ", by plan " + id), id, Set.of(), by, job);
+        });
+    }
+
+    /**
+     * Deploys a file. See {@link DeployOptions} for {@code plan} and {@code scaled}.
+     *
+     * @param by the caller; empty if the request's audit event already names the deployment
+     */
+    public CompletionStage<Plan> deploy(
+            String text, Revision revision, String plan, Set<String> scaled, String by, Job job) {
+        return deploy(text, revision, plan, scaled, by, job, UnaryOperator.identity());
+    }
+
+    /** Deploys a stored revision again, to roll back or to scale. */
+    CompletionStage<Plan> deployAgain(Revision revision, Set<String> scaled, Job job) {
+        return deploy(revision.text(), revision, null, scaled, "", job, Resolved::withoutShrinking);
+    }
+
+    private CompletionStage<Plan> deploy(
+            String text,
+            Revision revision,
+            String plan,
+            Set<String> scaled,
+            String by,
+            Job job,
+            UnaryOperator<Resolved> adjust) {
+        DeploymentSpec spec = SpecParser.parse(revision.file(), text, revision.counts());
+        EventLog events = node.get().keepers().events();
+        events.add("deployment", spec.name(), revision.note() + " started", by);
+        return resolver.resolved(spec, spec.name(), "", null)
+                .thenApply(adjust)
+                .thenCompose(wanted -> resolver.withLiveChanges(spec, wanted, revision, scaled))
+                .thenCompose(wanted -> starter.submit(
+                        spec.name(), wanted, SpecResolver.options(spec, wanted, revision, plan, scaled), job))
+                .whenComplete((done, failure) -> events.add(
+                        "deployment",
+                        spec.name(),
+                        revision.note()
+                                + (failure == null
+                                        ? " finished: " + counted(done)
+                                        : " failed: " + Causes.text(failure))));
+    }
+
+    private static String counted(Plan plan) {
+        return plan.changes().stream()
+                .filter(change -> !change.change().equals(VmChange.Kind.GONE.label()))
+                .collect(Collectors.groupingBy(Change::change, TreeMap::new, Collectors.counting()))
+                .entrySet()
+                .stream()
+                .map(count -> count.getValue() + " " + count.getKey())
+                .collect(Collectors.joining(", "));
+    }
+}

@@ -1,0 +1,108 @@
+package dev.stardust.ops.deployment;
+
+import dev.stardust.ops.member.LargerDisks;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Deployments.Change;
+import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.scheduler.actor.DeployOptions;
+import dev.stardust.scheduler.actor.DiskResize;
+import dev.stardust.scheduler.actor.LiveChanges;
+import dev.stardust.scheduler.actor.VmChange;
+import dev.stardust.vm.catalog.CpuBaseline;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.DeploymentSpec;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** Resolves the names in a deployment file against the cluster state, and describes the resulting changes. */
+public record SpecResolver(Supplier<Member> node, LargerDisks disks) {
+    static DeployOptions options(
+            DeploymentSpec spec, Resolved wanted, Revision revision, String plan, Set<String> scaled) {
+        return new DeployOptions(
+                revision.prune(),
+                revision.freshDisks(),
+                false,
+                spec.update(),
+                revision,
+                plan,
+                scaled,
+                wanted.resizes(),
+                wanted.verdicts().live());
+    }
+
+    CompletionStage<Resolved> withLiveChanges(
+            DeploymentSpec spec, Resolved wanted, Revision revision, Set<String> scaled) {
+        return LiveChanges.ask(
+                        node.get().hostDesk(),
+                        wanted.picture(),
+                        spec.name(),
+                        wanted.vms(),
+                        options(spec, wanted, revision, null, scaled))
+                .thenApply(verdicts -> new Resolved(wanted.picture(), wanted.vms(), wanted.resizes(), verdicts));
+    }
+
+    static Plan describe(Resolved wanted, String deployment, List<VmChange> changes) {
+        Picture picture = wanted.picture();
+        Map<String, ResolvedSpec> specs = new HashMap<>();
+        wanted.vms().forEach(vm -> specs.put(vm.spec().name(), vm.spec()));
+        List<Change> all = changes.stream()
+                .map(change -> new Change(
+                        change.vm(),
+                        change.label(),
+                        picture.hostName(change.host()),
+                        change.freshDisk(),
+                        change.olderImage(),
+                        change.differences(),
+                        wanted.verdicts().needsRestart().get(change.vm()),
+                        change.drift(),
+                        picture.find(Kind.HOSTS, change.host())
+                                .filter(host -> specs.containsKey(change.vm()))
+                                .flatMap(host -> host.warningFor(specs.get(change.vm())))
+                                .orElse(null)))
+                .toList();
+        return new Plan(deployment, all, null, null, null);
+    }
+
+    /** @param host the host for all VMs, or empty; a VM with host directories then runs on this node's host */
+    CompletionStage<Resolved> resolved(DeploymentSpec spec, String deployment, String host, SnapshotEntry moment) {
+        Member member = node.get();
+        return member.catalog()
+                .current()
+                .thenApplyAsync(
+                        picture -> {
+                            String hostName = host.isEmpty() ? "" : picture.hostName(picture.hostNamed(host));
+                            String here = picture.hostName(member.identity().hostId());
+                            List<VmEntry> entries = spec.vms().stream()
+                                    .map(vm -> CpuBaseline.over(vm, picture))
+                                    .map(vm -> VmEntry.of(
+                                            vm,
+                                            moment == null ? ResolvedSpec.of(vm, picture, disks) : moment.begin(vm),
+                                            deployment,
+                                            hostName.isEmpty()
+                                                            && !vm.extras()
+                                                                    .folders()
+                                                                    .isEmpty()
+                                                    ? here
+                                                    : hostName))
+                                    .toList();
+                            List<DiskResize> resizes =
+                                    deployment.isEmpty() ? List.of() : disks.resizes(picture, spec, entries);
+                            if (resizes.stream()
+                                    .anyMatch(resize -> resize.to() != null)) { // An older node would ignore it.
+                                picture.requireLevel(HostEntry.VM_TRACKING_LEVEL);
+                            }
+                            return new Resolved(picture, entries, resizes, LiveChanges.NONE);
+                        },
+                        member.blocking());
+    }
+}

@@ -1,0 +1,147 @@
+package dev.stardust.ops.deployment;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.input.SpecParser;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Deployments.Change;
+import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.ops.resource.Vms;
+import dev.stardust.ops.vm.VmService;
+import dev.stardust.scheduler.actor.Deploy;
+import dev.stardust.scheduler.actor.DeployOptions;
+import dev.stardust.scheduler.actor.Leader;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.Rules;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Submits VMs to the scheduler, which creates or replaces them. Each returned stage completes when the VMs have started. */
+public record VmStarter(Supplier<Member> node, SpecResolver resolver, VmService vms) {
+    private static final String RUN_MEMORY = "128MiB";
+
+    /**
+     * Runs one VM. The request has the fields of an entry of {@code vms}, plus {@code host} and {@code remove}.
+     *
+     * @param moment an unregistered snapshot to start from, or null
+     */
+    public CompletionStage<Plan> run(JsonNode request, SnapshotEntry moment, Job job) {
+        if (!request.isObject()) {
+            throw new ClusterException(
+                    ErrorCode.USAGE, "the request body must be a JSON object that has at least the VM's name");
+        }
+        ObjectNode vm = request.deepCopy();
+        String host = vm.path("host").asText("");
+        vm.remove("host");
+        boolean passes = vm.path("remove").asBoolean();
+        vm.remove("remove");
+        if (!vm.has("memory") && !vm.has("base")) {
+            vm.put("memory", RUN_MEMORY);
+        }
+        DeploymentSpec spec = SpecParser.parseOne(vm);
+        if (passes && spec.vms().get(0).rules().restart() != Rules.Restart.NEVER) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "--rm and --restart cannot be combined: a VM is either removed or restarted when it exits");
+        }
+        return resolver.resolved(spec, "", host, moment)
+                .thenApply(wanted -> {
+                    String base = spec.vms().get(0).base();
+                    SnapshotEntry source = moment != null || base == null
+                            ? moment
+                            : wanted.picture().all(Kind.SNAPSHOTS).get(base);
+                    return new Resolved(
+                            wanted.picture(),
+                            wanted.vms().stream()
+                                    .map(entry -> passes ? entry.thatPasses() : entry)
+                                    .map(entry -> source == null ? entry : source.inheritedBy(entry, vm::has))
+                                    .toList());
+                })
+                .thenCompose(wanted -> submit("", wanted, DeployOptions.CAREFUL, job));
+    }
+
+    /** Starts or recreates individual VMs without deploying a file. */
+    public CompletionStage<Plan> start(Picture picture, List<VmEntry> wanted, DeployOptions options, Job job) {
+        if (!options.back() || !picture.allHaveLevel(HostEntry.VM_TRACKING_LEVEL)) {
+            return submit("", new Resolved(picture, wanted), options, job);
+        }
+        return CompletableFuture.supplyAsync(
+                        () -> wanted.stream()
+                                .map(resolver.disks()::atCurrentSize)
+                                .toList(),
+                        node.get().blocking())
+                .thenCompose(sized -> submit("", new Resolved(picture, sized), options, job));
+    }
+
+    CompletionStage<Plan> submit(String deployment, Resolved wanted, DeployOptions options, Job job) {
+        Leader leader = node.get().leader();
+        List<VmEntry> standalone = deployment.isEmpty() && !options.back() ? wanted.vms() : List.of();
+        return RestoredVms.removeReplaced(node.get(), wanted.picture(), standalone)
+                .thenCompose(removed ->
+                        leader.decide("deploying", replyTo -> Deploy.of(deployment, wanted.vms(), options, replyTo)))
+                .thenCompose(decision -> {
+                    Plan accepted = SpecResolver.describe(
+                            wanted, deployment, decision.decided().changes());
+                    job.partial(accepted);
+                    AtomicReference<List<String>> news = new AtomicReference<>();
+                    return leader.follow(
+                                    decision,
+                                    progress -> {
+                                        news.set(
+                                                progress.message().isEmpty()
+                                                        ? null
+                                                        : progress.message()
+                                                                .lines()
+                                                                .toList());
+                                        job.partial(new Plan(
+                                                deployment,
+                                                accepted.changes(),
+                                                progress.done(),
+                                                progress.total(),
+                                                null,
+                                                null,
+                                                news.get()));
+                                    },
+                                    () -> isStored(
+                                            deployment, decision.decided().id()))
+                            .thenCompose(done -> vms.list())
+                            .thenApply(all -> withVms(accepted, all, news.get()));
+                });
+    }
+
+    private boolean isStored(String deployment, String id) {
+        return node.get()
+                .catalog()
+                .now()
+                .find(Kind.ROLLOUTS, deployment)
+                .filter(rollout -> rollout.active() && rollout.id().equals(id))
+                .isPresent();
+    }
+
+    /** Adds the final state of the file's VMs, and the last rolling-update steps, which no partial result contained. */
+    private static Plan withVms(Plan accepted, Vms.Vm[] all, List<String> news) {
+        Set<String> names = accepted.changes().stream().map(Change::vm).collect(Collectors.toSet());
+        return new Plan(
+                accepted.deployment(),
+                accepted.changes(),
+                null,
+                null,
+                Stream.of(all).filter(vm -> names.contains(vm.name())).toList(),
+                null,
+                news);
+    }
+}

@@ -1,0 +1,113 @@
+package dev.stardust.ops.event;
+
+import dev.stardust.cluster.event.EventDesk;
+import dev.stardust.cluster.event.Happening;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.EventStream;
+import dev.stardust.ops.resource.Upkeep;
+import dev.stardust.vm.catalog.Picture;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** Merges the event logs of all live hosts in time order. */
+public record EventService(Supplier<Member> node, HostEventLogs logs) {
+    /**
+     * Opens a stream of events.
+     *
+     * @param cursor null to start with the next new event
+     */
+    public CompletionStage<EventStream> stream(String name, String cursor) {
+        EventStream stream = new EventFollower(logs, name, cursor);
+        return node.get().catalog().shown().thenApply(picture -> stream);
+    }
+
+    /**
+     * Returns one page of events.
+     *
+     * @param cursor the number of the last seen event of each host; null for the latest events
+     */
+    public CompletionStage<Upkeep.Events> events(String name, String cursor) {
+        Member member = node.get();
+        Picture picture = member.catalog().now();
+        Map<String, EventCursor.Position> known = EventCursor.parse(cursor);
+        Map<String, CompletableFuture<EventDesk.Page>> pages = new TreeMap<>();
+        for (String host : picture.hosts().keySet()) {
+            long after = cursor == null
+                    ? -1
+                    : known.getOrDefault(host, EventCursor.Position.START).number();
+            pages.put(host, logs.fetch(host, after, name));
+        }
+        return CompletableFuture.allOf(pages.values().toArray(CompletableFuture[]::new))
+                .thenApply(done -> {
+                    List<Upkeep.Event> events = new ArrayList<>();
+                    List<String> silent = new ArrayList<>();
+                    boolean more = false;
+                    for (String host : pages.keySet()) {
+                        EventDesk.Page page = pages.get(host).join();
+                        if (page == null) {
+                            silent.add(picture.hostName(host));
+                            continue;
+                        }
+                        known.put(host, new EventCursor.Position(page.upTo(), 0));
+                        more |= cursor != null && page.events().size() == EventDesk.PAGE;
+                        page.events().forEach(event -> events.add(describe(event, picture.hostName(host))));
+                    }
+                    events.sort(Comparator.comparing(event -> Instant.parse(event.time())));
+                    return new Upkeep.Events(
+                            markEarlierVms(events, member.catalog().now()), EventCursor.format(known), more, silent);
+                });
+    }
+
+    /**
+     * Marks the events of removed VMs whose names are in use again. A request without an id, such as the request that
+     * creates a VM, belongs to the same VM as the next event with that name.
+     */
+    static List<Upkeep.Event> markEarlierVms(List<Upkeep.Event> oldestFirst, Picture picture) {
+        List<Upkeep.Event> marked = new ArrayList<>(oldestFirst);
+        Map<String, Boolean> earlier = new HashMap<>();
+        for (int i = marked.size() - 1; i >= 0; i--) {
+            Upkeep.Event event = marked.get(i);
+            String name = event.name();
+            if (event.kind().equals("vm") || event.vmId() != null) {
+                earlier.put(name, picture.vms().containsKey(name) && !Objects.equals(event.vmId(), picture.idOf(name)));
+            } else if (!event.kind().equals("request") || !RequestDescriptions.isAboutVm(event.text(), name)) {
+                continue;
+            }
+            if (earlier.getOrDefault(name, false)) {
+                marked.set(
+                        i,
+                        new Upkeep.Event(
+                                event.time(),
+                                event.host(),
+                                event.kind(),
+                                name,
+                                event.text(),
+                                event.by(),
+                                event.vmId(),
+                                true));
+            }
+        }
+        return marked;
+    }
+
+    static Upkeep.Event describe(Happening event, String hostName) {
+        return new Upkeep.Event(
+                Instant.ofEpochMilli(event.atMs()).toString(),
+                hostName,
+                event.kind(),
+                event.name(),
+                event.text(),
+                event.by(),
+                event.vmId(),
+                null);
+    }
+}

@@ -1,0 +1,75 @@
+package dev.stardust.ops.event;
+
+import dev.stardust.cluster.event.EventDesk;
+import dev.stardust.cluster.event.EventDesk.Page;
+import dev.stardust.ops.member.Member;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+
+/** Reads the event logs of the hosts. Streams at the same position share a read, so idle streams add no traffic. */
+public final class HostEventLogs implements EventFollower.Logs {
+    private static final Duration TIMEOUT = Duration.ofSeconds(2);
+    private static final long SHARED_NS = TimeUnit.MILLISECONDS.toNanos(EventFollower.POLL_MS);
+
+    private record Key(String host, long after) {}
+
+    private final Supplier<Member> node;
+    private final Map<Key, CompletableFuture<Page>> recent = new HashMap<>();
+    private long clearedNs = System.nanoTime();
+
+    public HostEventLogs(Supplier<Member> node) {
+        this.node = node;
+    }
+
+    @Override
+    public Set<String> hosts() {
+        return node.get().catalog().now().hosts().keySet();
+    }
+
+    @Override
+    public String hostName(String host) {
+        return node.get().catalog().now().hostName(host);
+    }
+
+    @Override
+    public boolean isRemoved(String host) {
+        return node.get().catalog().now().find(Kind.REMOVED, host).isPresent();
+    }
+
+    @Override
+    public synchronized CompletableFuture<Page> read(String host, long after) {
+        if (System.nanoTime() - clearedNs >= SHARED_NS) {
+            recent.clear();
+            clearedNs = System.nanoTime();
+        }
+        if (after == EventFollower.NEWEST) {
+            return fetch(host, after, "");
+        }
+        // A shared page that is empty may predate the event that the caller has seen, and would look like a lost event.
+        return recent.computeIfAbsent(new Key(host, after), key -> fetch(host, after, ""))
+                .thenCompose(page -> page != null && page.events().isEmpty()
+                        ? fetch(host, after, "")
+                        : CompletableFuture.completedFuture(page));
+    }
+
+    /** Sends an {@link EventDesk.Read}. The result is null if the host does not respond. */
+    CompletableFuture<Page> fetch(String host, long after, String name) {
+        Member member = node.get();
+        Picture picture = member.catalog().now();
+        if (!picture.living().contains(host) || !picture.isUpgraded(host)) {
+            return CompletableFuture.completedFuture(null);
+        }
+        return member.hosts()
+                .<EventDesk.Read, Page>ask(
+                        host, EventDesk.NAME, TIMEOUT, "events", replyTo -> new EventDesk.Read(after, name, replyTo))
+                .exceptionally(silent -> null)
+                .toCompletableFuture();
+    }
+}

@@ -1,0 +1,134 @@
+package dev.stardust.ops.guest;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.resource.Guests.Input;
+import dev.stardust.ops.resource.Guests.Order;
+import dev.stardust.ops.resource.Guests.Output;
+import dev.stardust.ops.resource.Named;
+import dev.stardust.vm.actor.GuestInput;
+import dev.stardust.vm.actor.GuestOrder;
+import dev.stardust.vm.actor.GuestPart;
+import dev.stardust.vm.actor.GuestRequest;
+import dev.stardust.vm.spec.Signals;
+import java.io.ByteArrayOutputStream;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/** Runs commands in a guest, forwards their input and output, and sends signals. */
+public record GuestCommands(GuestSessions sessions) {
+    public CompletionStage<Output> begin(String vm, Order order) {
+        GuestInputs.requireTerminal(order.columns(), order.rows());
+        GuestOrder wanted = new GuestOrder(
+                order.command() == null ? List.of() : order.command(),
+                order.env() == null ? Map.of() : order.env(),
+                order.workdir(),
+                order.user(),
+                order.columns(),
+                order.rows(),
+                order.stdin(),
+                order.expected());
+        return sessions.<GuestPart>ask(
+                        vm,
+                        order.session(),
+                        "starting a command in " + vm,
+                        replyTo -> new GuestRequest.BeginInGuest(vm, order.session(), wanted, replyTo))
+                .thenApply(part -> describe(vm, order.session(), part, 0));
+    }
+
+    /** Attaches to the VM's main command only for as long as it takes to send the signal. */
+    public CompletionStage<Named> signal(String vm, String text, String client) {
+        int number = Signals.number(text)
+                .orElseThrow(() -> new ClusterException(
+                        ErrorCode.USAGE,
+                        "invalid signal '" + text + "': use a name such as TERM or a number such as 15"));
+        String session = UUID.randomUUID().toString();
+        return begin(vm, new Order(session, null, null, null, null, 0, 0, false, false))
+                .thenCompose(begun -> begun.ended() ? CompletableFuture.completedFuture(begun) : started(vm, session))
+                .thenCompose(running -> {
+                    if (running.ended()) {
+                        throw new ClusterException(
+                                ErrorCode.CONFLICT,
+                                "cannot send the signal: the main command of VM " + vm + " is not running"
+                                        + (running.error().isEmpty() ? "" : ": " + running.error()));
+                    }
+                    GuestInput signal = GuestInputs.input(Input.ofSignal(number));
+                    String sender = client.isEmpty() ? "a client" : client;
+                    return sessions.<GuestPart>ask(
+                            vm,
+                            session,
+                            "sending a signal to " + vm,
+                            replyTo -> new GuestRequest.AtGuest(vm, session, signal, sender, replyTo));
+                })
+                .thenCompose(sent -> write(vm, session, GuestInputs.input(Input.LEAVE), 0))
+                .thenApply(left -> new Named(vm));
+    }
+
+    private CompletionStage<Output> started(String vm, String session) {
+        return read(vm, session, false)
+                .thenCompose(part -> part.started() || part.ended()
+                        ? CompletableFuture.completedFuture(part)
+                        : started(vm, session));
+    }
+
+    private CompletionStage<GuestPart> atGuest(String vm, String session, GuestInput input) {
+        return sessions.ask(
+                vm,
+                session,
+                "communicating with a command in " + vm,
+                replyTo -> new GuestRequest.AtGuest(vm, session, input, replyTo));
+    }
+
+    /**
+     * Forwards the input from offset {@code from}, one message at a time, until the guest accepts only part of a
+     * message.
+     */
+    public CompletionStage<Output> write(String vm, String session, GuestInput input, int from) {
+        byte[] bytes = input.bytes();
+        int to = Math.min(bytes.length, from + GuestInputs.MAX_PART_BYTES);
+        byte[] piece = Arrays.copyOfRange(bytes, from, to);
+        if (to == bytes.length) {
+            GuestInput last =
+                    new GuestInput(piece, input.end(), input.signal(), input.columns(), input.rows(), input.leave());
+            return atGuest(vm, session, last).thenApply(part -> describe(vm, session, part, from));
+        }
+        return atGuest(vm, session, new GuestInput(piece, false, 0, 0, 0, false))
+                .thenCompose(part -> part.ended() || part.taken() < piece.length
+                        ? CompletableFuture.completedFuture(describe(vm, session, part, from))
+                        : write(vm, session, input, to));
+    }
+
+    /** Reads a command's output. With {@code much}, keeps reading while more is available and fits in the response. */
+    public CompletionStage<Output> read(String vm, String session, boolean much) {
+        return atGuest(vm, session, null)
+                .thenCompose(part -> much && part.more()
+                        ? readOn(vm, session, part, new ByteArrayOutputStream())
+                        : CompletableFuture.completedFuture(part))
+                .thenApply(part -> describe(vm, session, part, 0));
+    }
+
+    private CompletionStage<GuestPart> readOn(String vm, String session, GuestPart part, ByteArrayOutputStream all) {
+        all.writeBytes(part.data());
+        return part.more() && all.size() <= GuestInputs.MAX_PLAIN_BYTES - GuestInputs.MAX_PART_BYTES
+                ? atGuest(vm, session, null).thenCompose(next -> readOn(vm, session, next, all))
+                : CompletableFuture.completedFuture(part.with(all.toByteArray()));
+    }
+
+    private Output describe(String vm, String session, GuestPart part, int taken) {
+        if (part.ended()) {
+            sessions.forget(vm, session);
+        }
+        return new Output(
+                part.data(),
+                part.errors(),
+                taken + part.taken(),
+                part.started(),
+                part.ended(),
+                part.code(),
+                part.error());
+    }
+}

@@ -1,0 +1,63 @@
+package dev.stardust.ops.guest;
+
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Guests.Log;
+import dev.stardust.ops.resource.Guests.Printed;
+import dev.stardust.ops.resource.Guests.Typed;
+import dev.stardust.vm.actor.ConsolePart;
+import dev.stardust.vm.actor.GuestRequest;
+import dev.stardust.vm.actor.LogPart;
+import dev.stardust.vm.catalog.HostEntry;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** Reads a guest's log, and exchanges bytes with its console. */
+public record GuestConsole(Supplier<Member> node) {
+    public CompletionStage<Log> log(String vm, long offset) {
+        return node.get()
+                .<LogPart>askHostOf(
+                        vm,
+                        GuestSessions.TIMEOUT,
+                        "reading the log of " + vm,
+                        replyTo -> new GuestRequest.ReadLog(vm, offset, replyTo))
+                .thenApply(part -> {
+                    GuestSessions.requireNone(part.error(), ErrorCode.INTERNAL);
+                    return new Log(part.data(), part.next(), part.more());
+                });
+    }
+
+    public CompletionStage<Log> seekLog(String vm, long sinceMs) {
+        node.get().catalog().now().requireLevel(HostEntry.VM_TRACKING_LEVEL); // An older host would ignore the time.
+        return node.get()
+                .<LogPart>askHostOf(
+                        vm,
+                        GuestSessions.TIMEOUT,
+                        "reading the log of " + vm,
+                        replyTo -> new GuestRequest.ReadLog(vm, 0, sinceMs, replyTo))
+                .thenApply(part -> {
+                    GuestSessions.requireNone(part.error(), ErrorCode.REFUSED);
+                    return new Log(GuestInputs.NOTHING, part.next(), false);
+                });
+    }
+
+    public CompletionStage<Printed> console(String vm, Typed typed) {
+        return node.get()
+                .<ConsolePart>askHostOf(
+                        vm,
+                        GuestSessions.TIMEOUT,
+                        "accessing the console of " + vm,
+                        replyTo -> new GuestRequest.AtConsole(
+                                vm,
+                                typed.session(),
+                                typed.serial(),
+                                typed.input() == null ? GuestInputs.NOTHING : typed.input(),
+                                typed.columns(),
+                                typed.rows(),
+                                replyTo))
+                .thenApply(part -> {
+                    GuestSessions.requireNone(part.error(), ErrorCode.REFUSED);
+                    return new Printed(part.data(), part.taken(), part.sized(), part.ended());
+                });
+    }
+}

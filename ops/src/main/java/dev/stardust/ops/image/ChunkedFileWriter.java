@@ -1,0 +1,46 @@
+package dev.stardust.ops.image;
+
+import dev.stardust.chunk.manifest.DiskData;
+import dev.stardust.chunk.manifest.ImageImporter;
+import dev.stardust.chunk.manifest.ImportResult;
+import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.manifest.RawFile;
+import dev.stardust.ops.member.Member;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.StoredFile;
+import dev.stardust.vm.image.KernelFile;
+import dev.stardust.vm.secureboot.SignedExecutable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/**
+ * Stores files as replicated chunks in the cluster. The chunks are durable on return, but nothing refers to them yet.
+ */
+final class ChunkedFileWriter {
+    private final Member member;
+
+    ChunkedFileWriter(Member member) {
+        this.member = member;
+    }
+
+    ImportResult put(DiskData data, Progress progress) throws IOException {
+        return new ImageImporter(member.chunks().tier()).importImage(data, true, progress);
+    }
+
+    /** Stores a kernel with its signed original, unless the cluster has an older node, which would drop the reference. */
+    StoredFile putKernel(KernelFile kernel, Progress progress) throws IOException {
+        StoredFile stored = put(kernel.file(), progress);
+        boolean keep = kernel.original() != null
+                && member.catalog().now().allHaveLevel(HostEntry.PERSISTENT_MEMORY_LEVEL)
+                && SignedExecutable.isSigned(Files.readAllBytes(kernel.original()));
+        return keep ? stored.withSignedOriginal(put(kernel.original(), progress).manifest()) : stored;
+    }
+
+    StoredFile put(Path file, Progress progress) throws IOException {
+        try (RawFile data = RawFile.ofFile(file)) {
+            ImportResult result = put(data, progress);
+            return new StoredFile(result.root().hex(), result.sizeBytes(), result.sha256());
+        }
+    }
+}

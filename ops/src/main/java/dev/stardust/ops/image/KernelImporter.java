@@ -1,0 +1,102 @@
+package dev.stardust.ops.image;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.input.Names;
+import dev.stardust.ops.input.TempDirectory;
+import dev.stardust.ops.input.UploadStore;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.resource.Images.Kernel;
+import dev.stardust.ops.resource.Images.KernelImport;
+import dev.stardust.vm.catalog.KernelEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.StoredFile;
+import dev.stardust.vm.image.KernelParts;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** Imports Linux kernels and their modules. */
+public record KernelImporter(Settings settings, UploadStore uploads, Supplier<Member> node) {
+    private static final int MAX_NAME = 40;
+
+    /**
+     * Imports a kernel: stores its files as chunks, then registers it in one transaction. The first kernel becomes the
+     * default.
+     */
+    public CompletionStage<Kernel> importKernel(KernelImport request, Job job) {
+        if (request.name() != null) {
+            Names.require("a kernel", request.name());
+        }
+        Path file = Names.readable(settings, request.path());
+        Path modules = request.modules() == null ? null : Names.readable(settings, request.modules());
+        Member member = node.get();
+        return member.catalog()
+                .current()
+                .thenApplyAsync(
+                        picture -> store(new ChunkedFileWriter(member), request.name(), file, modules, picture, job),
+                        member.blocking())
+                .thenCompose(this::register);
+    }
+
+    private record Stored(String name, KernelEntry kernel) {}
+
+    private Stored store(ChunkedFileWriter ring, String asked, Path file, Path tree, Picture picture, Job job) {
+        if (asked != null) {
+            requireNew(picture, asked);
+        }
+        try (TempDirectory work = TempDirectory.create(settings)) {
+            KernelParts parts = KernelParts.of(file, tree, work.path());
+            String name = asked != null ? asked : nameOf(parts.version());
+            requireNew(picture, name);
+            StoredFile kernel = ring.putKernel(parts.kernel(), job::progress);
+            StoredFile modules = parts.modules() == null ? null : ring.put(parts.modules(), job::progress);
+            String origin = Names.printable(file.getFileName().toString());
+            uploads.deleteIfUploaded(file);
+            if (tree != null) {
+                uploads.deleteIfUploaded(tree);
+            }
+            return new Stored(name, new KernelEntry(parts.version(), kernel, modules, origin));
+        } catch (IOException e) {
+            throw new ClusterException(ErrorCode.REFUSED, e.getMessage() == null ? e.toString() : e.getMessage());
+        }
+    }
+
+    private static String nameOf(String version) {
+        String name = version.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9]+", "-");
+        return name.substring(0, Math.min(name.length(), MAX_NAME));
+    }
+
+    private static void requireNew(Picture picture, String name) {
+        if (picture.kernels().byName().containsKey(name)) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT, "a kernel named " + name + " already exists: choose another name with --name");
+        }
+    }
+
+    private CompletionStage<Kernel> register(Stored named) {
+        return node.get().catalog().change("registering kernel " + named.name(), picture -> {
+            requireNew(picture, named.name());
+            boolean first = picture.kernels().standard() == null;
+            List<Op> ops = new ArrayList<>(List.of(Kind.KERNELS.put(named.name(), named.kernel())));
+            if (first) {
+                ops.add(Kind.SETTINGS.put(Kind.DEFAULT_KERNEL, named.name()));
+            }
+            return new Change<>(
+                    List.of(
+                            picture.unchanged(Kind.KERNELS, named.name()),
+                            picture.unchanged(Kind.SETTINGS, Kind.DEFAULT_KERNEL)),
+                    ops,
+                    KernelService.describe(named.name(), named.kernel(), first));
+        });
+    }
+}

@@ -1,0 +1,50 @@
+package dev.stardust.ops.image;
+
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.format.KnownLayers;
+import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.ImageBoot;
+import dev.stardust.vm.catalog.ImageEntry;
+import dev.stardust.vm.catalog.KernelEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.image.BootRequest;
+import dev.stardust.vm.image.LayerSupport;
+import java.io.IOException;
+
+/**
+ * The decision whether a container image is stored as layers or as one ext4 file system.
+ *
+ * @param known the layers that the cluster has, or null for a flat image
+ * @param whyFlat the reason for a flat image that the user did not ask for, otherwise null
+ */
+record LayerChoice(KnownLayers known, String whyFlat) {
+    static final LayerChoice FLAT = new LayerChoice(null, null);
+
+    /** Blocks. */
+    static LayerChoice of(BootRequest boot, Picture picture, ChunkTier chunks) throws IOException {
+        if (boot.mode() == BootRequest.Mode.NONE
+                || (boot.root() != null && !boot.root().equals(ImageBoot.WHOLE_DISK))
+                || (boot.rootType() != null && !boot.rootType().equals(ImageBoot.LAYERS))) {
+            return FLAT;
+        }
+        if (!picture.allHaveLevel(HostEntry.DENSITY_LEVEL)) {
+            return new LayerChoice(null, "some hosts run an older version of Stardust");
+        }
+        String name = boot.kernel() == null ? picture.kernels().standard() : boot.kernel();
+        KernelEntry kernel = name == null ? null : picture.kernels().byName().get(name);
+        if (boot.rootType() == null && kernel != null && !LayerSupport.of(kernel, chunks)) {
+            return new LayerChoice(null, "kernel " + name + " was imported without the modules erofs and overlay");
+        }
+        return new LayerChoice(knownLayers(picture, chunks), null);
+    }
+
+    static KnownLayers knownLayers(Picture picture, ChunkTier chunks) {
+        KnownLayers known = new KnownLayers(chunks);
+        picture.all(Kind.IMAGES).values().stream()
+                .filter(ImageEntry::builtHere)
+                .forEach(image -> known.add(ChunkId.ofHex(image.manifest()), ChunkId.ofHex(image.layerTable())));
+        return known;
+    }
+}

@@ -1,0 +1,251 @@
+package dev.stardust.ops.image;
+
+import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.distribution.ClusterDownload;
+import dev.stardust.chunk.distribution.Download;
+import dev.stardust.chunk.distribution.ImageAddress;
+import dev.stardust.chunk.distribution.ImageChunks;
+import dev.stardust.chunk.distribution.ImageManifest;
+import dev.stardust.chunk.distribution.NameFile;
+import dev.stardust.chunk.distribution.Repository;
+import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.Compare;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.ops.input.Names;
+import dev.stardust.ops.member.LargerDisks;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.resource.Distribution;
+import dev.stardust.ops.resource.Distribution.Pulled;
+import dev.stardust.vm.bundle.Signer;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.ImageEntry;
+import dev.stardust.vm.catalog.ImageLoad;
+import dev.stardust.vm.catalog.ImageOrigin;
+import dev.stardust.vm.catalog.KernelEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.image.PublishedImage;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** One pull of a published image: checks its signer, loads its chunks and registers it. Blocks. */
+final class PublishedImagePull {
+    private static final int MAX_NAME_PREFIX = 31;
+
+    private final Settings settings;
+    private final Member member;
+    private final Distribution.PublishedPull request;
+    private final Repository repository;
+    private final ImageAddress address;
+    /** The image's origin. */
+    private final String source;
+
+    private final List<String> notes = new ArrayList<>();
+
+    PublishedImagePull(Settings settings, Member member, Distribution.PublishedPull request, Repository repository) {
+        this.settings = settings;
+        this.member = member;
+        this.request = request;
+        this.repository = repository;
+        address = ImageAddress.parse(request.address());
+        source = address.toString();
+    }
+
+    Pulled run(Progress progress) throws IOException {
+        Picture picture = current();
+        String name = request.name() == null ? defaultName(picture) : request.name();
+        Names.require("an image", name);
+        requireReplaceable(picture, name);
+        NameFile file = repository.resolve(address);
+        String signer = checkSigner(file);
+        ImageManifest manifest = repository.manifest(file.manifest());
+        PublishedImage image =
+                PublishedImage.parse(manifest.config(), address.name()).adaptedTo(picture.kernels());
+        if (image.boot() != null && image.boot().layered()) {
+            picture.requireLevel(HostEntry.DENSITY_LEVEL);
+        }
+        Optional<ImageEntry> same = picture.find(Kind.IMAGES, name)
+                .filter(there -> there.manifest().equals(image.disk()) && Objects.equals(there.boot(), image.boot()))
+                .filter(there -> there.origin() != null
+                        && Objects.equals(there.origin().signer(), signer)
+                        && Objects.equals(there.origin().metadata(), image.metadata()));
+        // Parsed again, because the loader must be able to read the longer address.
+        String pinned =
+                ImageAddress.parse(address.pinnedTo(file.manifest()).toString()).toString();
+        boolean loadsFromElsewhere = loadsFromElsewhere(picture, image, pinned);
+        if (request.lazy() && same.isPresent() && !loadsFromElsewhere) {
+            return result(name, same.get(), 0, 0, 0);
+        }
+
+        Download download = new Download(repository, manifest, member.store());
+        ImageChunks chunks = download.list(image.diskId(), image.bootFileIds(), image.bootSetId());
+        List<ChunkId> all = chunks.all();
+        ImageLoad load = !loadsFromElsewhere && loadsLazily(picture, download, chunks)
+                ? new ImageLoad(pinned, member.identity().hostId())
+                : null;
+        int needed = load == null
+                ? all.size()
+                : chunks.metadata().size() + chunks.bootFiles().size();
+        ClusterDownload.load(download, member.chunks(), all.subList(0, needed), progress);
+        ImageOrigin origin = new ImageOrigin(
+                source,
+                Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(),
+                image.steps(),
+                null,
+                signer,
+                image.metadata());
+        ImageEntry entry = new ImageEntry(image.disk(), chunks.sizeBytes(), image.sha256(), image.boot(), origin);
+        String rootDisk = image.bootSet() == null ? image.disk() : entry.defaultRootDisk(new LargerDisks(() -> member));
+        if (!register(name, image, entry, rootDisk, load)) {
+            load = null;
+            ClusterDownload.load(download, member.chunks(), all, progress);
+            register(name, image, entry, rootDisk, null);
+        }
+        if (image.kernel() != null) {
+            notes.add("its kernel was imported as " + image.boot().kernel());
+        }
+        if (load != null) {
+            current();
+            member.imageLoader().adopt(load, download);
+            notes.add("the disk is loading in the background");
+        }
+        return result(name, entry, all.size(), download.newChunks(), download.storedBytes());
+    }
+
+    /**
+     * Returns whether the disk is loading from another address. Either repository may be broken, so this pull can
+     * neither rely on that download nor replace it. It must load the whole disk itself.
+     */
+    private static boolean loadsFromElsewhere(Picture picture, PublishedImage image, String pinned) {
+        return picture.find(Kind.IMAGE_LOADS, image.disk())
+                .filter(other -> !other.address().equals(pinned))
+                .isPresent();
+    }
+
+    /** Returns false, and changes nothing, if {@code load} would replace a download from another address. */
+    private boolean register(String name, PublishedImage image, ImageEntry entry, String rootDisk, ImageLoad load) {
+        return member.catalog()
+                .change("registering image " + name, now -> registration(now, name, image, entry, rootDisk, load))
+                .toCompletableFuture()
+                .join();
+    }
+
+    /** Waits until this node's view has caught up with the leader. */
+    private Picture current() {
+        return member.catalog().current().toCompletableFuture().join();
+    }
+
+    private String defaultName(Picture picture) {
+        String plain = address.name().replaceAll("[._]", "-");
+        String name = address.pinned() == null ? plain : withSuffix(plain, address.pinned());
+        return !request.lazy() || isReplaceable(picture, name)
+                ? name
+                : withSuffix(plain, Blake3.hash(source.getBytes(StandardCharsets.UTF_8)));
+    }
+
+    private static String withSuffix(String name, ChunkId hash) {
+        return name.substring(0, Math.min(name.length(), MAX_NAME_PREFIX)) + "-"
+                + hash.hex().substring(0, 8);
+    }
+
+    /** Only another version from the same address replaces an image. */
+    private boolean isReplaceable(Picture picture, String name) {
+        return picture.find(Kind.IMAGES, name)
+                .map(there -> there.origin() != null
+                        && address.isVersionOf(there.origin().source()))
+                .orElse(true);
+    }
+
+    private void requireReplaceable(Picture picture, String name) {
+        if (!isReplaceable(picture, name)) {
+            ImageService.requireFree(picture, name, null);
+        }
+    }
+
+    /** Returns the name of the trusted signer, or null. */
+    private String checkSigner(NameFile file) throws IOException {
+        Path trusted = settings.data().resolve(Signer.TRUSTED);
+        Optional<Signer> signer = Signer.ofImage(file, Signer.read(trusted));
+        if (signer.isPresent()) {
+            notes.add("signed by " + signer.get().name());
+            return signer.get().name();
+        }
+        String problem = file.signer() == null
+                ? "not signed"
+                : "signed by " + file.signer() + ", a key that host " + settings.name() + " does not trust";
+        if (settings.trustedOnly() || request.trustedOnly()) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot pull " + source + " with --trusted-only: it is " + problem
+                            + ". To trust a signer, add the signer's stardust-public-key line to " + trusted);
+        }
+        notes.add("warning: the image is " + problem);
+        return null;
+    }
+
+    /** Any host may have to continue the download, so it must need neither a local directory nor credentials. */
+    private boolean loadsLazily(Picture picture, Download download, ImageChunks chunks) throws IOException {
+        return request.lazy()
+                && request.archive() == null
+                && ImageAddress.isWeb(source)
+                && picture.allHaveLevel(HostEntry.STORAGE_LEVEL)
+                && download.rawBytes(download.missing(chunks.rest()))
+                        > settings.lazyFromBytes() / PublishedImages.WEB_DIVISOR;
+    }
+
+    private Change<Boolean> registration(
+            Picture picture, String name, PublishedImage image, ImageEntry entry, String rootDisk, ImageLoad load) {
+        requireReplaceable(picture, name);
+        if (load != null && loadsFromElsewhere(picture, image, load.address())) {
+            return new Change<>(List.of(), List.of(), false);
+        }
+        List<Compare> when = new ArrayList<>(
+                List.of(picture.unchanged(Kind.IMAGES, name), picture.unchanged(Kind.IMAGE_LOADS, image.disk())));
+        List<Op> then = new ArrayList<>(List.of(Kind.IMAGES.put(name, entry)));
+        String kernel = image.boot() == null ? null : image.boot().kernel();
+        if (kernel != null) {
+            KernelEntry pulled = image.kernel();
+            // An existing entry is rewritten, so that a concurrent removal of the kernel sees a conflict.
+            when.add(picture.unchanged(Kind.KERNELS, kernel));
+            then.add(Kind.KERNELS.put(
+                    kernel,
+                    pulled == null
+                            ? picture.require(Kind.KERNELS, "kernel", kernel)
+                            : new KernelEntry(
+                                    pulled.version(), pulled.image(), pulled.modules(), Names.printable(source))));
+        }
+        if (image.bootSet() != null) {
+            Stream.of(image.disk(), rootDisk)
+                    .distinct()
+                    .filter(disk -> picture.find(Kind.FIRST_READS, disk).isEmpty())
+                    .forEach(disk -> then.add(Kind.FIRST_READS.put(disk, image.bootSet())));
+        }
+        if (load != null) {
+            then.add(Kind.IMAGE_LOADS.put(image.disk(), load));
+        } else if (picture.find(Kind.IMAGE_LOADS, image.disk()).isPresent()) {
+            then.add(Kind.IMAGE_LOADS.delete(image.disk()));
+        }
+        return new Change<>(when, then, true);
+    }
+
+    private Pulled result(String name, ImageEntry image, long chunks, long newChunks, long storedBytes) {
+
+        return new Pulled(
+                name,
+                ImageService.describeImport(image, chunks, newChunks, storedBytes, notes),
+                repository.receivedBytes());
+    }
+}

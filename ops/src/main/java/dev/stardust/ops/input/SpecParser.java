@@ -1,0 +1,45 @@
+package dev.stardust.ops.input;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.SpecException;
+import java.util.Map;
+import java.util.stream.Collectors;
+
+/** Parses the deployment file or the single VM of a request, and reports its mistakes as usage errors. */
+public final class SpecParser {
+    private SpecParser() {}
+
+    /** Errors name only the VM's fields and no lines, because the user wrote no file. */
+    public static DeploymentSpec parseOne(ObjectNode vm) {
+        ObjectNode file = JsonNodeFactory.instance.objectNode().put("name", "run");
+        file.putArray("vms").add(vm);
+        try {
+            return DeploymentSpec.parse("run.json", file.toString());
+        } catch (SpecException e) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    e.errors().stream()
+                            .map(error -> error.path().replaceFirst("^vms\\[0]\\.?", "") + ": " + error.message())
+                            .collect(Collectors.joining("\n")));
+        }
+    }
+
+    public static DeploymentSpec parse(String fileName, String text, Map<String, Integer> counts) {
+        try {
+            return DeploymentSpec.parse(fileName, text, counts);
+        } catch (SpecException e) {
+            // A file that is being scaled was valid before, so its line numbers would mislead.
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    counts.isEmpty()
+                            ? e.getMessage()
+                            : e.errors().stream()
+                                    .map(error -> error.path() + ": " + error.message())
+                                    .collect(Collectors.joining("\n")));
+        }
+    }
+}

@@ -1,0 +1,124 @@
+package dev.stardust.ops.vm;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.resource.Memories;
+import dev.stardust.ops.resource.Named;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.MemoryRequest.Verb;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.catalog.MemoryEntry;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.persistence.save.MemoryStatus;
+import dev.stardust.vm.spec.StoredSave;
+import java.time.Instant;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/** Creates, lists, removes and rolls back to the checkpoints of a VM's persistent memory. */
+public record CheckpointService(MemoryService memory, VmService vms) {
+    public CompletionStage<Memories.Checkpoint[]> checkpoints(String vm) {
+        return memory.catalog().shown().thenApply(picture -> MemoryCheckpoints.of(
+                        picture, MemoryService.requirePersistent(picture, vm))
+                .oldestFirst()
+                .toArray(Memories.Checkpoint[]::new));
+    }
+
+    /** The operation's GC hold protects the stored chunks until the entry refers to them. */
+    public CompletionStage<Memories.Checkpoint> checkpoint(String vm, String requested) {
+        return memory.catalog().current().thenCompose(picture -> {
+            ResolvedSpec spec = MemoryService.requirePersistent(picture, vm);
+            MemoryCheckpoints existing = MemoryCheckpoints.of(picture, spec);
+            String name = requested == null ? existing.nextName() : requested;
+            existing.requireAddable(name);
+            String created = Instant.now().toString();
+            return memory.askHost(spec, Verb.STORE)
+                    .thenCompose(response -> MemoryEntry.update(memory.catalog(), spec, entry -> {
+                        new MemoryCheckpoints(vm, entry.checkpoints()).requireAddable(name);
+                        return entry.withCheckpoint(name, new MemoryEntry.Checkpoint(response.stored(), created, null));
+                    }))
+                    .thenApply(entry -> new Memories.Checkpoint(name, created, null));
+        });
+    }
+
+    public CompletionStage<Named> removeCheckpoint(String vm, String name) {
+        return memory.catalog().current().thenCompose(picture -> {
+            ResolvedSpec spec = MemoryService.requirePersistent(picture, vm);
+            MemoryCheckpoints.of(picture, spec).require(name);
+            return MemoryEntry.update(memory.catalog(), spec, entry -> entry.withCheckpoint(name, null))
+                    .thenApply(entry -> new Named(name));
+        });
+    }
+
+    public CompletionStage<Memories.RolledBack> rollBack(String vm, Memories.Rollback request) {
+        return memory.catalog().current().thenCompose(picture -> {
+            ResolvedSpec spec = MemoryService.requirePersistent(picture, vm);
+            requireRebootable(picture, vm);
+            String name = request.checkpoint() == null
+                    ? MemoryCheckpoints.of(picture, spec).newest()
+                    : request.checkpoint();
+            return isRunning(vm).thenCompose(running -> setNext(spec, name, request.acceptOlder())
+                    .thenCompose(entry -> running ? reboot(spec, name) : CompletableFuture.<Void>completedStage(null))
+                    .thenApply(done -> new Memories.RolledBack(vm, name, running)));
+        });
+    }
+
+    private static void requireRebootable(Picture picture, String vm) {
+        picture.requireAlive(vm);
+        if (picture.vms().get(vm).passing() != null) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot roll back VM " + vm
+                            + ": it was started with --rm, so stopping it for the rollback would remove it. Use a VM without --rm");
+        }
+        if (picture.goingTo(vm).isPresent()) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot roll back VM " + vm + ": it is migrating. Try again when the migration has finished");
+        }
+    }
+
+    /** Fails unless the VM is either running or stopped. */
+    private CompletionStage<Boolean> isRunning(String vm) {
+        return vms.get(vm).thenApply(details -> switch (details.vm().state()) {
+            case "running", "paused", "sleeping" -> true;
+            case "stopped", "ended", "failed" -> false;
+            default ->
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "cannot roll back VM " + vm + ": its state is "
+                                + details.vm().state() + ". Try again when it is running or stopped");
+        });
+    }
+
+    private CompletionStage<MemoryEntry> setNext(ResolvedSpec vm, String checkpoint, boolean acceptOlder) {
+        return MemoryEntry.update(memory.catalog(), vm, entry -> {
+            StoredSave save = new MemoryCheckpoints(vm.name(), entry.checkpoints()).require(checkpoint);
+            return entry.withNext(acceptOlder ? new StoredSave(save.manifest(), save.key(), 0, save.approved()) : save);
+        });
+    }
+
+    private CompletionStage<Void> reboot(ResolvedSpec vm, String checkpoint) {
+        return vms.reboot(vm.name())
+                .exceptionally(failure -> {
+                    VmReply cause = HostDesk.failed(vm.name(), failure);
+                    throw new ClusterException(
+                            cause.code(),
+                            "cannot reboot VM " + vm.name() + " for the rollback: " + cause.message()
+                                    + ". The VM receives checkpoint " + checkpoint + " at its next start");
+                })
+                .thenCompose(started -> memory.askHost(vm, Verb.SHOW))
+                .thenAccept(response -> {
+                    MemoryStatus status = response.status();
+                    if (Set.of("rejected", "withheld").contains(status.restored())) {
+                        throw new ClusterException(
+                                ErrorCode.REFUSED,
+                                "VM " + vm.name() + " rebooted with empty regions, because checkpoint " + checkpoint
+                                        + " was " + status.restored() + ": " + MemoryViews.printable(status.reason())
+                                        + ". See 'stardust memory checkpoints " + vm.name() + "'");
+                    }
+                });
+    }
+}

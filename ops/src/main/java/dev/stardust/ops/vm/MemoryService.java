@@ -1,0 +1,71 @@
+package dev.stardust.ops.vm;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Memories;
+import dev.stardust.vm.actor.MemoryRequest;
+import dev.stardust.vm.actor.MemoryRequest.Verb;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** Forwards the requests for a VM's persistent memory to its host. */
+public record MemoryService(Supplier<Member> node) {
+    private static final Duration SHOW_TIMEOUT = Duration.ofSeconds(20);
+    private static final Duration SAVE_TIMEOUT = Duration.ofMinutes(30);
+
+    Catalog catalog() {
+        return node.get().catalog();
+    }
+
+    static ResolvedSpec requirePersistent(Picture picture, String vm) {
+        picture.placed(vm);
+        ResolvedSpec spec = picture.vms().get(vm).spec();
+        if (spec.extras().persistentMemory() == null) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "VM " + vm
+                            + " has no persistent memory: set 'persistentMemory' in its deployment file, or create a VM with 'stardust run --persistent-memory 64MiB IMAGE'");
+        }
+        return spec;
+    }
+
+    CompletionStage<MemoryRequest.Response> askHost(ResolvedSpec vm, Verb verb, String... arguments) {
+        return node.get()
+                .<MemoryRequest.Response>askHostOf(
+                        vm.name(),
+                        verb == Verb.SHOW ? SHOW_TIMEOUT : SAVE_TIMEOUT,
+                        "accessing the persistent memory of VM " + vm.name(),
+                        replyTo -> new MemoryRequest(vm.name(), verb, List.of(arguments), replyTo))
+                .thenApply(response -> {
+                    VmReply reply = response.reply();
+                    if (!reply.ok()) {
+                        // The message may quote the guest.
+                        throw new ClusterException(
+                                reply.code(),
+                                MemoryViews.printable(reply.message().strip()));
+                    }
+                    return response;
+                });
+    }
+
+    public CompletionStage<Memories.Status> status(String vm, Verb verb) {
+        return catalog().shown().thenCompose(picture -> {
+            ResolvedSpec spec = requirePersistent(picture, vm);
+            return askHost(spec, verb).thenApply(response -> MemoryViews.status(picture, spec, response.status()));
+        });
+    }
+
+    public CompletionStage<Memories.Region[]> regions(String vm, Verb verb, String... arguments) {
+        return catalog()
+                .shown()
+                .thenCompose(picture -> askHost(requirePersistent(picture, vm), verb, arguments))
+                .thenApply(response -> MemoryViews.regions(response.status()));
+    }
+}

@@ -1,0 +1,79 @@
+package dev.stardust.ops.vm;
+
+import dev.stardust.cluster.membership.Hosts;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.member.Member;
+import dev.stardust.scheduler.placement.DrainPlan;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/** Cancels a VM's migration, or waits for it to finish, so that the VM can be stopped or removed. */
+final class MigrationCanceller {
+    private static final Duration LIMIT = Duration.ofSeconds(25);
+    private static final Duration POLL = Duration.ofMillis(100);
+
+    private final Member member;
+    private final String vm;
+    private final long deadlineNs = System.nanoTime() + LIMIT.toNanos();
+
+    private MigrationCanceller(Member member, String vm) {
+        this.member = member;
+        this.vm = vm;
+    }
+
+    /**
+     * Completes when the VM is not migrating: its migration was cancelled, or had gone too far and has finished. A VM
+     * that does not exist or whose host is down is left to the caller.
+     */
+    static CompletionStage<Void> settle(Member member, String vm) {
+        return new MigrationCanceller(member, vm).poll();
+    }
+
+    private CompletionStage<Void> poll() {
+        return member.catalog().shown().thenCompose(picture -> {
+            Placement place = picture.placements().get(vm);
+            return place != null && picture.living().contains(place.host())
+                    ? member.hostDesk().look(place.host(), vm).thenCompose(view -> decide(picture, place.host(), view))
+                    : CompletableFuture.completedStage(null);
+        });
+    }
+
+    private CompletionStage<Void> decide(Picture picture, String host, Optional<VmView> view) {
+        boolean late = System.nanoTime() - deadlineNs > 0;
+        boolean inTransit =
+                view.filter(seen -> seen.in(VmState.OUTGOING, VmState.INCOMING)).isPresent();
+        // The host learns of a migration after the cluster state does, and drops the VM before this node hears why.
+        boolean scheduled = picture.goingTo(vm).isPresent()
+                && view.filter(seen -> !seen.in(VmState.RUNNING, VmState.GONE)).isEmpty();
+        if (inTransit && late) {
+            throw new ClusterException(
+                    ErrorCode.TIMEOUT,
+                    "VM " + vm + " is still migrating: the migration could not be cancelled within " + LIMIT.toSeconds()
+                            + " s. Check both hosts with 'stardust node ls', then try again");
+        }
+        if (!late && picture.isRelocating(vm)) { // Otherwise the VM could start on its new host after a stop.
+            return member.catalog()
+                    .change("cancelling the move of VM " + vm, now -> DrainPlan.cancelRelocation(now, vm))
+                    .thenCompose(cancelled -> poll());
+        }
+        if (late || !(inTransit || scheduled)) {
+            return CompletableFuture.completedStage(null);
+        }
+        return cancel(picture, host).thenCompose(sent -> Hosts.later(POLL, this::poll));
+    }
+
+    /** The response does not matter: the next poll shows the result. An old node cannot cancel, but may finish. */
+    private CompletionStage<?> cancel(Picture picture, String host) {
+        if (!picture.isUpgraded(host)) {
+            return CompletableFuture.completedStage(null);
+        }
+        return MigrationClient.requestCancel(member, host, vm).exceptionally(unanswered -> null);
+    }
+}

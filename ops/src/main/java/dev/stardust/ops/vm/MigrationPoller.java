@@ -1,0 +1,118 @@
+package dev.stardust.ops.vm;
+
+import dev.stardust.cluster.membership.Hosts;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.migration.actor.MigrationProgress;
+import dev.stardust.migration.core.Attempt;
+import dev.stardust.migration.core.Effect;
+import dev.stardust.migration.core.RoundSoFar;
+import dev.stardust.migration.core.RoundStats;
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Vms;
+import dev.stardust.ops.resource.Vms.Migration;
+import dev.stardust.ops.resource.Vms.Round;
+import dev.stardust.vm.catalog.Placement;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/** Polls the progress of one migration until it finishes. */
+record MigrationPoller(Member member, Attempt attempt, String fromName, String toName, Job job) {
+    static final Duration POLL_INTERVAL = Duration.ofMillis(100);
+    /** The poll interval from the final round on, so that the client learns of the result at once. */
+    private static final Duration FINAL_POLL_INTERVAL = Duration.ofMillis(10);
+
+    static final int UNANSWERED_LIMIT = 300;
+
+    /** Polls the source host. A source that is unreachable for a while does not fail the migration. */
+    CompletionStage<Migration> poll(int unanswered) {
+        return MigrationClient.progress(member, attempt.source(), attempt.id(), "reading the progress of the migration")
+                .handle((progress, failure) -> {
+                    if (failure == null && progress.known()) {
+                        return onProgress(progress);
+                    }
+                    if (unanswered > UNANSWERED_LIMIT) {
+                        throw new ClusterException(
+                                ErrorCode.TIMEOUT,
+                                "the migration's source host " + fromName
+                                        + " does not respond: when it is back, run 'stardust inspect "
+                                        + attempt.vm() + "' to see where the VM is");
+                    }
+                    return failure == null
+                            ? outcomeFromRegistry(unanswered)
+                            : Hosts.later(POLL_INTERVAL, () -> poll(unanswered + 1));
+                })
+                .thenCompose(stage -> stage);
+    }
+
+    private CompletionStage<Migration> onProgress(MigrationProgress progress) {
+        Migration soFar = describe(progress);
+        job.partial(soFar);
+        if (!progress.ended()) {
+            return Hosts.later(progress.last() ? FINAL_POLL_INTERVAL : POLL_INTERVAL, () -> poll(0));
+        }
+        if (!progress.outcome().equals(Effect.Outcome.MOVED.name())) {
+            // The migration protocol knows hosts only by their ids.
+            String cause = progress.detail().replace(attempt.source(), fromName).replace(attempt.target(), toName);
+            throw new ClusterException(
+                    progress.outcome().equals(Effect.Outcome.LOST.name()) ? ErrorCode.INTERNAL : ErrorCode.REFUSED,
+                    "VM " + attempt.vm() + " was not moved (" + progress.outcome() + "): " + cause);
+        }
+        return CompletableFuture.completedFuture(soFar);
+    }
+
+    /** Reads the outcome from the cluster state, because the source node restarted and lost its progress. */
+    private CompletionStage<Migration> outcomeFromRegistry(int unanswered) {
+        return member.catalog().current().thenCompose(picture -> {
+            if (new Placement(attempt.target(), attempt.epoch() + 1)
+                    .equals(picture.placements().get(attempt.vm()))) {
+                return CompletableFuture.completedFuture(
+                        describe(new MigrationProgress(true, "DONE", "", "MOVED", List.of(), false, 0, 0)));
+            }
+            if (unanswered > UNANSWERED_LIMIT / 10) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "VM " + attempt.vm()
+                                + " was not moved: the node on its host was restarted during the migration");
+            }
+            return Hosts.later(POLL_INTERVAL, () -> poll(unanswered + 1));
+        });
+    }
+
+    private Migration describe(MigrationProgress progress) {
+        List<Round> rounds = new ArrayList<>();
+        for (int i = 0; i < progress.rounds().size(); i++) {
+            RoundStats r = progress.rounds().get(i);
+            rounds.add(new Round(
+                    r.round(),
+                    progress.last() && i == progress.rounds().size() - 1,
+                    r.sentPages(),
+                    r.wireBytes(),
+                    r.zeroPages(),
+                    r.basePages(),
+                    r.samePages(),
+                    r.unchangedPages(),
+                    r.diskBlocks(),
+                    r.micros() / 1000));
+        }
+        return new Migration(
+                attempt.vm(),
+                toName,
+                progress.phase(),
+                progress.totalMs(),
+                progress.pausedUs(),
+                rounds,
+                rounds.stream().mapToLong(Round::bytes).sum(),
+                progress.estimateMs(),
+                progress.slowedPercent(),
+                currentRound(progress.going()));
+    }
+
+    private static Vms.Going currentRound(RoundSoFar round) {
+        return round == null ? null : new Vms.Going(round.round(), round.percent(), round.leftMs());
+    }
+}

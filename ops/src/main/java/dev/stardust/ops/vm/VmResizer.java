@@ -1,0 +1,143 @@
+package dev.stardust.ops.vm;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.resource.Resizes;
+import dev.stardust.ops.resource.Resizes.Attachment;
+import dev.stardust.ops.resource.Resizes.Resized;
+import dev.stardust.scheduler.actor.Resize;
+import dev.stardust.vm.catalog.DeviceEdits;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResizeEntry;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SizeEdits;
+import dev.stardust.vm.catalog.SpecChange;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Shape;
+import dev.stardust.vm.spec.VmSpec;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BiFunction;
+import java.util.function.Supplier;
+
+/** Resizes a VM or changes its devices: computes the new spec, and submits it to the scheduler. */
+public record VmResizer(Supplier<Member> node, HardwareEdits edits) {
+    private static final int MAX_TIMEOUT_S = 3_600;
+
+    public CompletionStage<Resized> update(String name, Resizes.Size size) {
+        if (size.socket() != null && size.cpus() == null) {
+            throw HardwareEdits.usage("--socket needs the new total of vCPUs: add --cpus");
+        }
+        if (size.numaNode() != null && size.memory() == null) {
+            throw HardwareEdits.usage("--numa-node needs the new total of memory: add --memory");
+        }
+        ObjectNode fields = Api.JSON.valueToTree(size);
+        fields.remove(List.of("socket", "numaNode", "timeoutS"));
+        if (fields.isEmpty()) {
+            throw HardwareEdits.usage(
+                    "nothing to update: specify --cpus, --memory, --disk-size, --max-cpus or --max-memory");
+        }
+        return change(name, size.timeoutS(), (picture, vm) -> {
+            fields.putIfAbsent("cpus", fields.numberNode(vm.spec().cpus().count()));
+            fields.putIfAbsent("memory", fields.textNode(vm.spec().memoryMib() + "MiB"));
+            VmSpec asked = HardwareEdits.parse(fields.put("image", "root"));
+            Shape limits = asked.extras().shape();
+            ResolvedSpec next = SizeEdits.withCpus(vm.spec(), asked.cpus().count(), size.socket());
+            next = SizeEdits.withMemory(next, asked.memoryMib(), size.numaNode());
+            next = SizeEdits.withLimits(next, limits.maxCpus(), limits.maxMemoryMib());
+            Integer diskMib = asked.disks().get(0).sizeMib();
+            return diskMib == null ? vm.resized(next) : edits.withRootDisk(vm.resized(next), diskMib);
+        });
+    }
+
+    public CompletionStage<Attachment[]> devices(String vm) {
+        Member member = node.get();
+        return member.catalog()
+                .shown()
+                .thenApplyAsync(
+                        picture -> {
+                            picture.placed(vm);
+                            return Attachments.attachments(
+                                            picture, picture.vms().get(vm).spec(), edits.disks()::sizeBytes)
+                                    .toArray(Attachment[]::new);
+                        },
+                        member.blocking());
+    }
+
+    public CompletionStage<Resized> add(String name, Resizes.AddDevice request) {
+        return change(
+                name, request.timeoutS(), (picture, vm) -> vm.resized(edits.withDevice(picture, vm.spec(), request)));
+    }
+
+    public CompletionStage<Resized> remove(String name, Resizes.RemoveDevice request) {
+        return change(
+                name,
+                request.timeoutS(),
+                (picture, vm) -> vm.resized(DeviceEdits.remove(
+                        vm.spec(), request.device(), Objects.requireNonNullElse(request.delete(), false))));
+    }
+
+    /** @param edit returns the VM's new entry; it may block */
+    private CompletionStage<Resized> change(String vm, Integer timeout, BiFunction<Picture, VmEntry, VmEntry> edit) {
+        int timeoutS = Objects.requireNonNullElse(timeout, ResizeEntry.DEFAULT_TIMEOUT_S);
+        if (timeoutS < 1 || timeoutS > MAX_TIMEOUT_S) {
+            throw HardwareEdits.usage("the timeout must be from 1 to " + MAX_TIMEOUT_S + " seconds, not " + timeoutS);
+        }
+        Member member = node.get();
+        return member.catalog()
+                .current()
+                .thenComposeAsync(
+                        picture -> {
+                            picture.requireAlive(vm);
+                            picture.requireLevel(HostEntry.HOTPLUG_LEVEL);
+                            VmEntry before = picture.vms().get(vm);
+                            VmEntry wanted = edit.apply(picture, before);
+                            ResolvedSpec next = wanted.spec();
+                            return submit(member, before, wanted, timeoutS).thenApply(steps -> {
+                                List<String> fields = SpecChange.resourceDifferences(before.spec(), next);
+                                if (!fields.isEmpty()) {
+                                    member.keepers()
+                                            .events()
+                                            .addForVm(
+                                                    vm,
+                                                    next.id(),
+                                                    "changed " + String.join(", ", fields)
+                                                            + (steps.isEmpty() ? "" : ": " + String.join("; ", steps)));
+                                }
+                                return new Resized(
+                                        vm,
+                                        next.cpus().count(),
+                                        next.memoryMib(),
+                                        Attachments.added(picture, before.spec(), next),
+                                        steps);
+                            });
+                        },
+                        member.blocking());
+    }
+
+    /** Returns the steps that the host took. */
+    private static CompletionStage<List<String>> submit(Member member, VmEntry before, VmEntry wanted, int timeoutS) {
+        String vm = before.spec().name();
+        AtomicReference<String> steps = new AtomicReference<>("");
+        return member.leader()
+                .decide("changing VM " + vm, replyTo -> Resize.of(before, wanted, timeoutS, replyTo))
+                .thenCompose(decision -> member.leader()
+                        .follow(
+                                decision,
+                                progress -> steps.set(progress.message()),
+                                () -> member.catalog()
+                                        .now()
+                                        .find(Kind.RESIZES, vm)
+                                        .filter(resize -> resize.id()
+                                                .equals(decision.decided().id()))
+                                        .isPresent(),
+                                resumes -> "the leader went down during the change of VM " + vm
+                                        + ". The next leader finishes the change: see 'stardust events " + vm + "'"))
+                .thenApply(done -> steps.get().lines().toList());
+    }
+}

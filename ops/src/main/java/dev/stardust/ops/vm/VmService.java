@@ -1,0 +1,136 @@
+package dev.stardust.ops.vm;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Named;
+import dev.stardust.ops.resource.Vms.Ballooned;
+import dev.stardust.ops.resource.Vms.Details;
+import dev.stardust.ops.resource.Vms.Device;
+import dev.stardust.ops.resource.Vms.Vm;
+import dev.stardust.scheduler.actor.Remove;
+import dev.stardust.vm.actor.DeviceReports;
+import dev.stardust.vm.actor.GuestRequest;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.StopCause;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.HostEntry;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** Lists, inspects, starts, stops and removes VMs, by forwarding each request to the VM's host or to the scheduler. */
+public record VmService(Supplier<Member> node) {
+    private static final Duration QUICK = Duration.ofSeconds(10);
+    private static final Duration ACT_TIMEOUT = Duration.ofSeconds(60);
+
+    /** Returns a live host's report of its VMs, or null if it does not respond in time. */
+    private CompletionStage<Map<String, VmView>> queryHost(Member member, String host) {
+        return member.hostDesk().look(host).exceptionally(failure -> null);
+    }
+
+    public CompletionStage<Vm[]> list() {
+        Member member = node.get();
+        return member.catalog().shown().thenCompose(picture -> {
+            Map<String, CompletableFuture<Map<String, VmView>>> asked = new HashMap<>();
+            picture.living()
+                    .forEach(host -> asked.put(host, queryHost(member, host).toCompletableFuture()));
+            return CompletableFuture.allOf(asked.values().toArray(CompletableFuture[]::new))
+                    .thenApply(done -> picture.vms().keySet().stream()
+                            .map(vm -> {
+                                var told = asked.get(VmViews.hostOf(picture, vm));
+                                return VmViews.describe(member, picture, vm, told == null ? null : told.join());
+                            })
+                            .toArray(Vm[]::new));
+        });
+    }
+
+    public CompletionStage<Details> get(String vm) {
+        Member member = node.get();
+        return member.catalog().shown().thenCompose(picture -> {
+            String host = picture.placed(vm).host();
+            CompletionStage<Map<String, VmView>> told =
+                    picture.living().contains(host) ? queryHost(member, host) : CompletableFuture.completedFuture(null);
+            return told.thenApply(views -> VmViews.details(member, picture, vm, views));
+        });
+    }
+
+    public CompletionStage<Device[]> devices(String vm) {
+        return node.get()
+                .<DeviceReports>askHostOf(
+                        vm,
+                        QUICK,
+                        "reading the device state of " + vm,
+                        replyTo -> new GuestRequest.LookAtDevices(vm, replyTo))
+                .thenApply(reports -> {
+                    if (!reports.error().isEmpty()) {
+                        throw new ClusterException(ErrorCode.REFUSED, reports.error());
+                    }
+                    return reports.devices().stream().map(VmViews::device).toArray(Device[]::new);
+                });
+    }
+
+    public CompletionStage<Ballooned> setBalloon(String vm, long targetMib) {
+        return node.get()
+                .<VmReply>askHostOf(
+                        vm,
+                        QUICK,
+                        "setting the balloon of " + vm,
+                        replyTo -> new HostActor.SetBalloon(vm, targetMib, replyTo))
+                .thenApply(reply -> {
+                    reply.orThrow();
+                    return new Ballooned(vm, targetMib);
+                });
+    }
+
+    public CompletionStage<Named> start(String vm) {
+        return node.get().catalog().shown().thenCompose(picture -> {
+            picture.requireNotRelocating(vm);
+            return act(vm, HostActor.Verb.START, null, null);
+        });
+    }
+
+    /** Pauses or unpauses the VM, puts it to sleep or wakes it. */
+    public CompletionStage<Named> changeSuspension(String vm, HostActor.Verb verb, String caller) {
+        return node.get().catalog().shown().thenCompose(picture -> {
+            picture.requireLevel(HostEntry.DENSITY_LEVEL);
+            return act(vm, verb, null, StopCause.requestedBy(caller));
+        });
+    }
+
+    /** Cancels a migration of the VM first. A null {@code patienceS} selects the default grace period. */
+    public CompletionStage<Named> stopVm(String vm, HostActor.Verb verb, Integer patienceS, String caller) {
+        return MigrationCanceller.settle(node.get(), vm)
+                .thenCompose(settled -> act(vm, verb, patienceS, StopCause.requestedBy(caller)));
+    }
+
+    private CompletionStage<Named> act(String vm, HostActor.Verb verb, Integer patienceS, StopCause cause) {
+        String what = "sending '" + verb.name().toLowerCase(Locale.ROOT).replace('_', ' ') + "' to VM " + vm;
+        return node.get()
+                .<VmReply>askHostOf(
+                        vm, ACT_TIMEOUT, what, replyTo -> new HostActor.Act(vm, verb, patienceS, cause, replyTo))
+                .thenApply(reply -> {
+                    reply.orThrow();
+                    return new Named(vm);
+                });
+    }
+
+    /** Shuts the VM down, then boots it from its disks. */
+    public CompletionStage<Named> reboot(String vm) {
+        return act(vm, HostActor.Verb.END, null, StopCause.RECONFIGURATION).thenCompose(stopped -> start(vm));
+    }
+
+    public CompletionStage<Named> remove(String vm, boolean force) {
+        Member member = node.get();
+        CompletionStage<Void> settled =
+                force ? MigrationCanceller.settle(member, vm) : CompletableFuture.completedStage(null);
+        return settled.thenCompose(
+                        done -> member.leader().decide("removing " + vm, replyTo -> new Remove(vm, force, replyTo)))
+                .thenApply(done -> new Named(vm));
+    }
+}

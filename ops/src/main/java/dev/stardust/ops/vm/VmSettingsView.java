@@ -1,0 +1,133 @@
+package dev.stardust.ops.vm;
+
+import dev.stardust.hypervisor.boot.BootSpec;
+import dev.stardust.ops.resource.VmSettings;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.GcPolicy;
+import dev.stardust.vm.spec.GuestSetup;
+import dev.stardust.vm.spec.HealthCheck;
+import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.Shape;
+import dev.stardust.vm.spec.SnapshotPolicy;
+import dev.stardust.vm.spec.Workload;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.IntStream;
+
+/** Converts a VM's entry to the settings that {@code inspect} shows. */
+final class VmSettingsView {
+    private VmSettingsView() {}
+
+    static VmSettings of(VmEntry vm) {
+        ResolvedSpec spec = vm.spec();
+        Workload workload = Objects.requireNonNullElse(spec.workload(), Workload.OF_IMAGE);
+        GuestSetup guest = workload.guest();
+        Rules rules = vm.ruled();
+        return new VmSettings(
+                unless(Map.of(), workload.variables()),
+                workload.folder(),
+                workload.user(),
+                unless(Map.of(), workload.secrets()),
+                healthCheck(workload.health()),
+                guest.hostname(),
+                guest.hosts(),
+                guest.dns(),
+                guest.tmpfs(),
+                guest.readOnly(),
+                guest.stopSignal(),
+                label(unless(BootSpec.Protocol.AUTO, spec.boot().protocol())),
+                spec.boot().isoEntry(),
+                unless(List.of(), modules(spec)),
+                unless(List.of(), networks(spec)),
+                unless(Map.of(), devices(spec)),
+                spec.extras().dedup(),
+                spec.strict() ? "strict" : null,
+                label(unless(Hypervisor.AUTO, spec.hypervisor())),
+                unless("", vm.host()),
+                spec.spread(),
+                unless(placement(Rules.NONE), placement(rules)),
+                unless(0, rules.priority()),
+                unless(true, !rules.stays()),
+                label(unless(Rules.Origin.IMAGE, rules.from())),
+                rules.idleTimeoutS(),
+                gc(rules.gc()),
+                schedule(vm.snapshots()));
+    }
+
+    /** Returns null for a default, which the API omits. */
+    static <T> T unless(T standard, T value) {
+        return standard.equals(value) ? null : value;
+    }
+
+    private static String label(Enum<?> constant) {
+        return constant == null ? null : constant.name().toLowerCase(Locale.ROOT);
+    }
+
+    private static VmSettings.HealthCheck healthCheck(HealthCheck check) {
+        return check == null
+                ? null
+                : new VmSettings.HealthCheck(check.command(), check.intervalS(), check.timeoutS(), check.retries());
+    }
+
+    private static List<VmSettings.BootModule> modules(ResolvedSpec spec) {
+        return spec.boot().modules().stream()
+                .map(module -> new VmSettings.BootModule(module.path(), module.args()))
+                .toList();
+    }
+
+    private static List<VmSettings.Network> networks(ResolvedSpec spec) {
+        return IntStream.range(0, spec.networks().size())
+                .mapToObj(i -> {
+                    ResolvedSpec.Nic nic = spec.networks().get(i);
+                    String name = Shape.network(i);
+                    return new VmSettings.Network(
+                            name,
+                            nic.bridge(),
+                            nic.mac(),
+                            nic.mtu(),
+                            unless(0, nic.limitMbits()),
+                            unless(false, !spec.extras().shape().isAttached(name)));
+                })
+                .toList();
+    }
+
+    private static Map<String, String> devices(ResolvedSpec spec) {
+        Map<String, String> devices = new LinkedHashMap<>();
+        spec.extras().devices().forEach((kind, setting) -> devices.put(kind, setting.asText()));
+        return devices;
+    }
+
+    private static VmSettings.Placement placement(Rules rules) {
+        return new VmSettings.Placement(
+                unless(Map.of(), rules.require()),
+                unless(Map.of(), rules.prefer()),
+                rules.with(),
+                unless(false, rules.apart()));
+    }
+
+    private static VmSettings.Gc gc(GcPolicy policy) {
+        return policy == null ? null : new VmSettings.Gc(policy.idleS(), policy.before(), policy.timeoutS());
+    }
+
+    private static VmSettings.Schedule schedule(SnapshotPolicy policy) {
+        if (policy == null) {
+            return null;
+        }
+        Keeping how = policy.how();
+        return new VmSettings.Schedule(
+                policy.everyS(),
+                policy.keepLast(),
+                policy.keepHourly(),
+                policy.keepDaily(),
+                how.quiesce(),
+                how.disksAlone() ? "disks" : "all",
+                unless(0, how.level()),
+                how.reports());
+    }
+}

@@ -1,0 +1,234 @@
+package dev.stardust.ops.vm;
+
+import dev.stardust.hypervisor.machine.DeviceReport;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.resource.Vms;
+import dev.stardust.ops.resource.Vms.Details;
+import dev.stardust.ops.resource.Vms.Device;
+import dev.stardust.ops.resource.Vms.Made;
+import dev.stardust.ops.resource.Vms.Vm;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.DeploymentStatus;
+import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.Shape;
+import dev.stardust.vm.spec.StoredBootFile;
+import dev.stardust.vm.spec.Workload;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/** Converts a VM's entry and its host's report to API responses. */
+public final class VmViews {
+    private VmViews() {}
+
+    static String hostOf(Picture picture, String vm) {
+        Placement placement = picture.placements().get(vm);
+        return placement == null ? "" : placement.host();
+    }
+
+    /**
+     * Describes a VM for {@code inspect}.
+     *
+     * @param views the host's report of its VMs, or null if the host did not respond
+     */
+    public static Details details(Member member, Picture picture, String vm, Map<String, VmView> views) {
+        Vm described = describe(member, picture, vm, views);
+        VmEntry entry = picture.vms().get(vm);
+        DeploymentStatus status =
+                entry.deployment().isEmpty() ? null : DeploymentStatus.of(picture, entry.deployment());
+        Shape shape = entry.spec().extras().shape();
+        return new Details(
+                described,
+                configuration(picture, entry.spec(), described.hypervisor()),
+                entry.passing(),
+                entry.spec().id(),
+                status == null ? null : status.revisionOf(picture, entry),
+                status == null ? null : status.isUpToDate(entry),
+                entry.outdated().isEmpty() ? null : entry.outdated(),
+                shape.maxCpus() == 0 ? null : shape.maxCpus(),
+                shape.maxMemoryMib() == 0 ? null : shape.maxMemoryMib(),
+                shape.sockets() == 1 ? null : sockets(entry.spec()),
+                status == null ? null : entry.drift(),
+                VmSettingsView.of(entry));
+    }
+
+    private static List<Vms.CpuSocket> sockets(ResolvedSpec vm) {
+        List<Integer> cpus = vm.extras().shape().cpusPerSocket(vm.cpus().count());
+        List<Integer> memory = vm.extras().shape().memoryPerNode(vm.memoryMib());
+        return IntStream.range(0, cpus.size())
+                .mapToObj(i -> new Vms.CpuSocket(cpus.get(i), memory.get(i)))
+                .toList();
+    }
+
+    /** Describes the VM's kernel for display. */
+    private static String kernel(Picture picture, ResolvedSpec spec) {
+        if (spec.linux() == null) {
+            return spec.boot().kernel() == null
+                    ? "built-in test guest"
+                    : bootFile(spec.boot().kernel());
+        }
+        if (spec.hypervisor().has(Capability.HOST_KERNEL)) {
+            return "the host's kernel";
+        }
+        String manifest = spec.linux().kernel().manifest();
+        return picture.kernels().byName().entrySet().stream()
+                .filter(kernel -> kernel.getValue().image().manifest().equals(manifest))
+                // Imports of one kernel may differ only in their signatures.
+                .sorted(Comparator.comparing(
+                        kernel -> !kernel.getValue().image().equals(spec.linux().kernel())))
+                .map(kernel -> kernel.getKey() + " (Linux " + kernel.getValue().version() + ")")
+                .findFirst()
+                .orElse("the kernel in its image");
+    }
+
+    private static String bootFile(String file) {
+        return StoredBootFile.named(file).isPresent() ? "the file in its bundle" : file;
+    }
+
+    static String image(Picture picture, String manifest) {
+        return picture.all(Kind.IMAGES).entrySet().stream()
+                .filter(image -> image.getValue().manifests().stream().anyMatch(id -> id.equals(manifest)))
+                .map(Map.Entry::getKey)
+                .findFirst()
+                .orElse(null);
+    }
+
+    /**
+     * Describes a VM's configuration.
+     *
+     * @param hypervisor the hypervisor that runs the VM, or null if it is not running
+     */
+    public static Made configuration(Picture picture, ResolvedSpec spec, String hypervisor) {
+        Workload workload = spec.workload();
+        return new Made(
+                kernel(picture, spec),
+                spec.boot().initrd() == null ? "" : bootFile(spec.boot().initrd()),
+                spec.boot().args(),
+                workload == null ? null : String.join(" ", workload.command()),
+                workload == null ? null : workload.terminal(),
+                workload == null ? null : workload.input(),
+                workload == null ? null : workload.guest().patienceS(),
+                spec.cpus().count(),
+                spec.cpus().template().name(),
+                spec.base() == null ? "" : spec.base(),
+                IntStream.range(0, spec.disks().size())
+                        .mapToObj(i -> disk(picture, spec, i))
+                        .toList(),
+                mounts(spec.extras()),
+                ports(spec, hypervisor),
+                MemoryViews.settings(spec));
+    }
+
+    private static Vms.Disk disk(Picture picture, ResolvedSpec spec, int index) {
+        ResolvedSpec.Disk disk = spec.disks().get(index);
+        String serial = Shape.disk(index);
+        return new Vms.Disk(
+                image(picture, disk.origin()),
+                disk.origin(),
+                disk.readOnly(),
+                serial,
+                VmSettingsView.unless(0, disk.limit().mibPerSecond()),
+                VmSettingsView.unless(0, disk.limit().iops()),
+                VmSettingsView.unless(false, !spec.extras().shape().isAttached(serial)));
+    }
+
+    /**
+     * Without an explicit address, QEMU listens on loopback only, and Stardust's own networks listen on all addresses.
+     */
+    private static List<Vms.Port> ports(ResolvedSpec spec, String hypervisor) {
+        String usual = hypervisor == null ? null : hypervisor.startsWith("qemu") ? "127.0.0.1" : "0.0.0.0";
+        return spec.networks().stream()
+                .flatMap(network -> network.ports().stream())
+                .map(port -> new Vms.Port(
+                        port.address() == null ? usual : port.address(),
+                        port.hostPort(),
+                        port.guestPort(),
+                        port.transport()))
+                .toList();
+    }
+
+    private static List<Vms.Mount> mounts(Extras extras) {
+        Stream<Vms.Mount> volumes = extras.volumes().stream()
+                .map(volume -> new Vms.Mount(
+                        volume.name(),
+                        null,
+                        volume.path(),
+                        volume.readOnly(),
+                        volume.serial(),
+                        volume.replicated(),
+                        volume.dedup()));
+        Stream<Vms.Mount> folders = extras.folders().stream()
+                .map(folder -> new Vms.Mount(null, folder.folder(), folder.path(), folder.readOnly()));
+        return Stream.concat(volumes, folders).toList();
+    }
+
+    /**
+     * Describes a VM's state.
+     *
+     * @param told the host's report of its VMs, or null if the host did not respond
+     */
+    static Vm describe(Member member, Picture picture, String name, Map<String, VmView> told) {
+        String host = hostOf(picture, name);
+        VmView view = told == null ? null : told.get(name);
+        Placement placement = picture.placements().get(name);
+        boolean known = view != null;
+        Rules rules = picture.vms().get(name).ruled();
+        boolean restarts = rules.restart() != Rules.Restart.NEVER;
+        return new Vm(
+                name,
+                known ? (view.sinceMs() == 0 ? 0 : System.currentTimeMillis() - view.sinceMs()) : null,
+                known ? view.worker() : null,
+                known ? view.workerPid() : null,
+                known ? view.hypervisor() : null,
+                known ? view.guest().ready() : null,
+                known ? view.guest().health() : null,
+                known ? view.exitCode() : null,
+                known ? view.state() : picture.stateOf(host) == HostState.DEAD ? "lost" : "unknown",
+                known ? view.reason() : whyUnreported(member, picture, host, told != null),
+                picture.hostName(host),
+                host,
+                placement == null ? 0 : placement.epoch(),
+                picture.vms().get(name).spec().memoryMib(),
+                picture.vms().get(name).deployment(),
+                picture.vms().get(name).labels(),
+                restarts ? rules.restartWords() : null,
+                restarts && known ? view.restarts() : null);
+    }
+
+    /** Explains why a host did not report a VM. */
+    private static String whyUnreported(Member member, Picture picture, String host, boolean answers) {
+        String name = picture.hostName(host);
+        return switch (picture.stateOf(host)) {
+            case STOPPED -> "the node on host " + name + " was stopped; its VMs keep running";
+            case DEAD ->
+                "host " + name + " is dead: "
+                        + member.whyLost(host)
+                                .map(why -> "its lease was " + why)
+                                .orElse("its lease ended");
+            case ALIVE -> answers ? "its host has not reported it yet" : "host " + name + " does not respond";
+        };
+    }
+
+    static Device device(DeviceReport report) {
+        return new Device(
+                report.name(),
+                report.stopped(),
+                report.faults(),
+                report.lastFault(),
+                new Vms.Metrics(
+                        report.metrics().counters(),
+                        report.metrics().gauges(),
+                        Api.JSON.valueToTree(report.metrics().latencies())));
+    }
+}

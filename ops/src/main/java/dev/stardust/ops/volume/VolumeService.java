@@ -1,0 +1,137 @@
+package dev.stardust.ops.volume;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.ring.RingSnapshot;
+import dev.stardust.ops.input.Names;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.resource.Named;
+import dev.stardust.ops.resource.Volumes;
+import dev.stardust.ops.resource.Volumes.Moment;
+import dev.stardust.ops.resource.Volumes.Volume;
+import dev.stardust.scheduler.actor.VolumeRemoval;
+import dev.stardust.vm.actor.VolumeOrder.Verb;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.spec.VolumeMount;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** Lists, creates, snapshots, resizes and removes named volumes. Each volume is on one host, which the cluster state records. */
+public record VolumeService(Supplier<Member> node, VolumeContents contents) {
+    public CompletionStage<Volume[]> list() {
+        return node.get().catalog().shown().thenApply(picture -> picture.volumes().entrySet().stream()
+                .map(volume -> describe(node.get(), picture, volume.getKey(), volume.getValue()))
+                .toArray(Volume[]::new));
+    }
+
+    public CompletionStage<Volume> get(String name) {
+        return node.get()
+                .catalog()
+                .shown()
+                .thenApply(picture -> describe(node.get(), picture, name, VolumeRules.find(picture, name)));
+    }
+
+    static Volume describe(Member member, Picture picture, String name, VolumeEntry volume) {
+        Optional<RingSnapshot> ring =
+                member.registry().now().get(RingSnapshot.KEY).map(entry -> RingSnapshot.fromJson(entry.value()));
+        VolumeCopies copies = new VolumeCopies(picture, ring, name, volume);
+        return new Volume(
+                name,
+                picture.hostName(volume.host()),
+                volume.sizeMib() * VolumeContents.BYTES_PER_MIB,
+                picture.usersOf(name),
+                copies.durability(),
+                copies.state());
+    }
+
+    public CompletionStage<Volume> create(Volumes.Create request) {
+        String name = request.name();
+        VolumeRules.requireValid(VolumeMount.wrongName(name));
+        int sizeMib = request.size() == null ? VolumeMount.DEFAULT_SIZE_MIB : VolumeRules.sizeMib(request.size());
+        boolean replicated = isReplicated(request.durability());
+        Member member = node.get();
+        return member.catalog().change("creating volume " + name, picture -> {
+            VolumeRules.requireNew(picture, name);
+            String host = request.host() == null ? member.identity().hostId() : picture.hostNamed(request.host());
+            VolumeRules.requireTakesVolumes(picture, host);
+            if (replicated) {
+                picture.requireLevel(
+                        HostEntry.VM_TRACKING_LEVEL); // An older node drops the field when it rewrites the entry.
+            }
+            VolumeEntry volume = new VolumeEntry(host, sizeMib, null, null, replicated ? true : null, true).withNewId();
+            return contents.put(picture, name, volume);
+        });
+    }
+
+    private static boolean isReplicated(String durability) {
+        if (durability != null
+                && !List.of(VolumeCopies.LOCAL, VolumeCopies.REPLICATED).contains(durability)) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "durability must be local or replicated, not '" + Names.printable(durability) + "'");
+        }
+        return VolumeCopies.REPLICATED.equals(durability);
+    }
+
+    public CompletionStage<Named> remove(String name) {
+        Member member = node.get();
+        if (VolumeRules.isSnapshot(name)) {
+            return member.catalog().change("removing snapshot " + name, picture -> {
+                VolumeRules.findSnapshot(picture, name);
+                return new Change<>(List.of(), List.of(Kind.VOLUME_SNAPSHOTS.delete(name)), new Named(name));
+            });
+        }
+        return VolumeRemoval.remove(member.catalog(), member.hostDesk(), name).thenApply(Named::new);
+    }
+
+    public CompletionStage<Moment[]> snapshots() {
+        return node.get().catalog().shown().thenApply(picture -> picture.all(Kind.VOLUME_SNAPSHOTS).entrySet().stream()
+                .map(each -> VolumeContents.describe(each.getKey(), each.getValue()))
+                .sorted(Comparator.comparing(Moment::made))
+                .toArray(Moment[]::new));
+    }
+
+    public CompletionStage<Moment> export(String name) {
+        return node.get()
+                .catalog()
+                .current()
+                .thenCompose(picture -> contents.read(picture, name))
+                .thenApply(kept -> VolumeContents.describe(name, kept));
+    }
+
+    public CompletionStage<Moment> snapshot(String volume, String wanted) {
+        if (wanted != null) {
+            Names.require("a snapshot", wanted);
+        }
+        return node.get()
+                .catalog()
+                .current()
+                .thenCompose(picture -> {
+                    VolumeRules.find(picture, volume);
+                    VolumeContents.freeSnapshotName(picture, volume, wanted);
+                    return contents.read(picture, volume);
+                })
+                .thenCompose(kept -> contents.registerSnapshot(volume, wanted, kept));
+    }
+
+    public CompletionStage<Volume> resize(String name, int sizeMib) {
+        return node.get().catalog().current().thenCompose(picture -> {
+            VolumeEntry volume = VolumeRules.find(picture, name);
+            if (sizeMib < volume.sizeMib()) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "cannot shrink volume " + name + ": it has " + volume.sizeMib()
+                                + " MiB and can only grow. Copy its files into a smaller volume instead");
+            }
+            return contents.send(picture, Verb.GROW, name, volume.sized(sizeMib), volume.origin())
+                    .thenCompose(done -> contents.recordSize(name, done, sizeMib));
+        });
+    }
+}

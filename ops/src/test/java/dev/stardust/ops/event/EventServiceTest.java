@@ -1,0 +1,55 @@
+package dev.stardust.ops.event;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.ops.resource.Upkeep.Event;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+final class EventServiceTest {
+    private static final List<Event> EVENTS = List.of(
+            event("vm", "running before the upgrade", null),
+            event("request", "run VM web", null),
+            event("request", "remove image web", null),
+            event("vm", "running", "old"),
+            event("request", "remove VM web", "old"),
+            event("request", "run VM web", null),
+            event("vm", "starting", "new"),
+            event("vm", "gone from a host that was down", "old"),
+            event("request", "stop VM web", "new"));
+
+    private static Event event(String kind, String text, String vmId) {
+        return new Event("", "host", kind, "web", text, "", vmId, null);
+    }
+
+    private static List<Integer> marked(Picture picture) {
+        List<Event> all = EventService.markEarlierVms(EVENTS, picture);
+        return IntStream.range(0, all.size())
+                .filter(i -> all.get(i).earlierVm() != null)
+                .boxed()
+                .toList();
+    }
+
+    @Test
+    void eventsOfEarlierVmsAreMarkedOnceTheNameIsReused() {
+        ResolvedSpec spec = new ResolvedSpec(
+                "web", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), null, null, null, null, null, false, null);
+        Op put = Kind.VMS.put("web", new VmEntry(spec.withId("new"), "", "", null, null));
+        Picture picture = Picture.of(RegistryState.EMPTY
+                .apply(1, 1, new Txn("t", List.of(), List.of(put)))
+                .state());
+
+        assertEquals(List.of(0, 1, 3, 4, 7), marked(picture));
+        assertEquals(List.of(), marked(Picture.EMPTY));
+    }
+}

@@ -1,0 +1,333 @@
+package dev.stardust.ops.snapshot;
+
+import dev.stardust.ops.input.SpecParser;
+import dev.stardust.ops.vm.VmViews;
+import static java.util.Map.entry;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.BooleanNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.registry.Txn;
+import dev.stardust.hypervisor.boot.BootSpec;
+import dev.stardust.hypervisor.kvm.CpuTemplate;
+import dev.stardust.ops.resource.Api;
+import dev.stardust.vm.actor.GuestView;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.bundle.BundleException;
+import dev.stardust.vm.bundle.PackedVm;
+import dev.stardust.vm.catalog.ImageLinux;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SnapshotEntry;
+import dev.stardust.vm.catalog.StoredFile;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VmPolicy;
+import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.DiskLimit;
+import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.FolderMount;
+import dev.stardust.vm.spec.GcPolicy;
+import dev.stardust.vm.spec.GuestSetup;
+import dev.stardust.vm.spec.HealthCheck;
+import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.spec.PersistentMemory;
+import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.Shape;
+import dev.stardust.vm.spec.SnapshotPolicy;
+import dev.stardust.vm.spec.StoredBootFile;
+import dev.stardust.vm.spec.VmSpec;
+import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.spec.Workload;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Compares every field of a VM's entry with its copies, and checks that {@code inspect} shows it. A new field fails
+ * here until {@link #VM} sets it or {@link #NOT_SETTINGS} lists it. Each map gives the reason for a field or a record.
+ */
+class CopiedSettingsTest {
+    private static final String ID = "1".repeat(64);
+    private static final StoredFile FILE = new StoredFile(ID, 1, ID, ID);
+    private static final String BOOT_FILE = new StoredBootFile(ID, true).name();
+
+    private static final ResolvedSpec SPEC = new ResolvedSpec(
+            "v",
+            256,
+            new Cpus(2, CpuTemplate.X86_64_V2),
+            new Boot(
+                    BOOT_FILE,
+                    BOOT_FILE,
+                    "quiet",
+                    BootSpec.Protocol.PVH,
+                    "2",
+                    List.of(new Boot.Loaded(BOOT_FILE, "fast"))),
+            List.of(new ResolvedSpec.Disk(ID, true, new DiskLimit(10, 100))),
+            List.of(new ResolvedSpec.Nic(
+                    "br0",
+                    "02:00:00:00:00:01",
+                    1400,
+                    10,
+                    List.of(new PortForward(8053, 53, "127.0.0.1", "udp")),
+                    null)),
+            new Extras(
+                    Map.of("rng", BooleanNode.TRUE),
+                    List.of(new VolumeMount("data", "/data", false, 64, ID, null, true, true)),
+                    List.of(new FolderMount("/srv", "/srv", true)),
+                    new PersistentMemory(16, 64, 8, true, 60, true, null),
+                    new Shape(4, 512, 2, List.of(2, 0), List.of(128, 128), List.of("net-0")),
+                    null,
+                    true),
+            null,
+            null,
+            null,
+            true,
+            "group",
+            Hypervisor.QEMU,
+            new ImageLinux(FILE, FILE, FILE, "/dev/vda", "ext4", "/sbin/init", "ro"),
+            new Workload(
+                    List.of("serve"),
+                    Map.of("A", "b"),
+                    "/app",
+                    "www",
+                    Map.of("key", "/etc/key"),
+                    true,
+                    true,
+                    new HealthCheck(List.of("true"), 5, 2, 3),
+                    null,
+                    null,
+                    new GuestSetup(
+                            "web", Map.of("db", "10.0.0.2"), List.of("10.0.0.1"), Map.of("/tmp", ""), true, 3, 20)),
+            null,
+            "1".repeat(32));
+
+    private static final VmEntry VM = new VmEntry(
+            SPEC,
+            "shop",
+            "alpha",
+            null,
+            null,
+            Map.of("tier", "web"),
+            null,
+            null,
+            null,
+            new SnapshotPolicy(600, 2, 3, 4, new Keeping(true, true, 5, null, true, null, null)),
+            new Rules(
+                    Rules.Restart.ON_FAILURE,
+                    3,
+                    Rules.Origin.SNAPSHOT,
+                    true,
+                    7,
+                    Map.of("disk", "ssd"),
+                    Map.of("zone", "a"),
+                    "db",
+                    true,
+                    new GcPolicy(60, List.of(GcPolicy.PACK), 20),
+                    30));
+
+    private static final Map<String, String> NOT_SETTINGS = Map.ofEntries(
+            entry("asked", "a digest of the deployment file"),
+            entry("command", "a digest of the deployment file"),
+            entry("at", "the VM's history"),
+            entry("first", "the VM's history"),
+            entry("drift", "the VM's history"),
+            entry("revision", "the progress of a deploy"),
+            entry("passing", "--rm belongs to one run, and excludes a restart policy"),
+            entry("snapshots.how.devices", "only for single snapshots"),
+            entry("snapshots.how.withoutDisks", "only for single snapshots"),
+            entry("snapshots.how.parent", "only for single snapshots"),
+            entry("snapshots.how.withoutVolumes", "only for backups"),
+            entry("spec.base", "saved state"),
+            entry("spec.memory", "saved state"),
+            entry("spec.state", "saved state"),
+            entry("spec.itself", "saved state"),
+            entry("spec.id", "the scheduler assigns it"),
+            entry("spec.disks.image", "the origin of the content"),
+            entry("spec.disks.imageUnknown", "the origin of the content"),
+            entry("spec.disks.wanted", "the origin of the content"),
+            entry("spec.extras.hardware", "the host chooses it at each boot"),
+            entry("spec.extras.persistentMemory.content", "saved state"),
+            entry("spec.extras.volumes.was", "derived from the name of a copied volume"),
+            entry("spec.extras.volumes.readOnly", "a read-only volume is shared and not copied"),
+            entry("spec.networks.address", "the host assigns it"),
+            entry("spec.workload.args", "merged into the command when the image is resolved"),
+            entry("spec.workload.entrypoint", "merged into the command when the image is resolved"));
+
+    private static final Map<String, String> OWN_IN_A_COPY = Map.of(
+            "spec.name", "a copy is another VM",
+            "deployment", "a copy is not in the deployment's file",
+            "host", "the request chooses the host",
+            "rules.with", "a relation between the VMs of a deployment",
+            "rules.apart", "a relation between the VMs of a deployment",
+            "spec.networks.mac", "it must be unique",
+            "spec.networks.ports", "the original holds the ports",
+            "spec.extras.volumes.name", "a copy gets its own volume",
+            "spec.extras.folders", "host directories must be granted again");
+
+    private static final Map<String, String> NOT_IN_A_BUNDLE = Map.ofEntries(
+            entry("spec.networks.bridge", "a resource of the host"),
+            entry("spec.workload.secrets", "the paths are those of the host"),
+            entry("spec.hypervisor", "a VM without saved memory runs on any hypervisor"),
+            entry("spec.spread", "placement is for each cluster to decide"),
+            entry("rules.require", "placement is for each cluster to decide"),
+            entry("rules.prefer", "placement is for each cluster to decide"),
+            entry("rules.priority", "placement is for each cluster to decide"),
+            entry("rules.stays", "placement is for each cluster to decide"),
+            entry("rules.restart", "a stranger's VM must not restart itself"),
+            entry("rules.tries", "a stranger's VM must not restart itself"),
+            entry("rules.from", "a stranger's VM must not restart itself"),
+            entry("snapshots", "a stranger's VM must not fill the chunk store"));
+
+    private static final Map<String, String> NOT_IN_INSPECT = Map.of(
+            "spec.name", "shown as the key of the entry",
+            "spec.extras.shape.sockets", "shown as the length of the list of sockets",
+            "spec.boot.kernel", "shown as a description of the kernel",
+            "spec.linux", "the image decides it, and 'image inspect' shows it",
+            "spec.extras.volumes.sizeMib", "the volume has the current size, and 'volume ls' shows it",
+            "spec.extras.volumes.content", "saved state");
+
+    private static boolean covers(String listed, String field) {
+        return field.equals(listed) || field.startsWith(listed + ".");
+    }
+
+    private static List<String> settings() {
+        return RecordFields.of(VM).keySet().stream()
+                .filter(field -> NOT_SETTINGS.keySet().stream().noneMatch(listed -> covers(listed, field)))
+                .toList();
+    }
+
+    /** Checks that exactly the listed settings match, so that the lists cannot go stale either. */
+    private static void assertOnly(Map<String, String> reasons, Predicate<String> matches) {
+        Set<String> found = new TreeSet<>();
+        settings().stream()
+                .filter(matches)
+                .forEach(field -> found.add(reasons.keySet().stream()
+                        .filter(listed -> covers(listed, field))
+                        .findFirst()
+                        .orElse(field)));
+        assertEquals(new TreeSet<>(reasons.keySet()), found);
+    }
+
+    private static void assertDiffersOnlyIn(Map<String, String> reasons, VmEntry copy) {
+        Map<String, Object> before = RecordFields.of(VM);
+        Map<String, Object> after = RecordFields.of(copy);
+        assertOnly(reasons, field -> !Objects.equals(before.get(field), after.get(field)));
+    }
+
+    private static SnapshotEntry snapshot() {
+        SnapshotEntry taken = new SnapshotEntry(SPEC, "", null, null, 0, 0).withPolicy(VmPolicy.of(VM));
+        return Json.read(
+                Kind.SNAPSHOTS.write(taken.marked(SnapshotEntry.PROTECTED, true)
+                        .ofRevision(1)
+                        .after("earlier")),
+                SnapshotEntry.class);
+    }
+
+    private static VmEntry runFrom(SnapshotEntry source, Map<String, Object> options) {
+        ObjectNode request = Api.JSON.valueToTree(options);
+        VmSpec wanted = SpecParser.parseOne(request.put("name", "copy").put("base", "s"))
+                .vms()
+                .get(0);
+        return source.inheritedBy(VmEntry.of(wanted, source.begin(wanted), "", ""), request::has);
+    }
+
+    private static JsonNode inspect(VmEntry vm) {
+        List<Op> ops = List.of(Kind.VMS.put("v", vm), Kind.PLACEMENTS.put("v", new Placement("a", 1)));
+        Picture picture = Picture.of(
+                RegistryState.EMPTY.apply(1, 1, new Txn("r", List.of(), ops)).state());
+        VmView view = new VmView("v", "running", "", 1, 0, "", 0, "qemu/tcg", GuestView.NONE, null);
+        return Api.JSON.valueToTree(VmViews.details(null, picture, "v", Map.of("v", view)));
+    }
+
+    @Test
+    void theSampleSetsEverySetting() {
+        Map<String, Object> fields = RecordFields.of(VM);
+        assertOnly(Map.of(), field -> !RecordFields.isSet(fields.get(field)));
+    }
+
+    @Test
+    void aCloneAndARunFromASnapshotKeepEverySetting() {
+        assertDiffersOnlyIn(OWN_IN_A_COPY, VmCloner.cloneOf(snapshot(), "s", "copy", ""));
+        assertDiffersOnlyIn(OWN_IN_A_COPY, runFrom(snapshot(), Map.of()));
+    }
+
+    @Test
+    void aRestoreKeepsEverySetting() {
+        assertDiffersOnlyIn(Map.of(), VM.back(VmRestorer.restoredSpec(snapshot(), "s", VM), "s"));
+    }
+
+    @Test
+    void aBundleKeepsEveryPortableSetting() throws BundleException {
+        String packed =
+                PackedVm.of(SPEC, "", true).withPolicy(snapshot().policy()).json();
+        PackedVm opened = PackedVm.ofJson(packed, "v.smolmachine").disksAlone().withSecrets(Map.of("key", "/other"));
+        Map<String, String> reasons = new HashMap<>(OWN_IN_A_COPY);
+        reasons.putAll(NOT_IN_A_BUNDLE);
+        assertDiffersOnlyIn(
+                reasons,
+                runFrom(new SnapshotEntry(opened.vm(), "", null, null, 0, 0).withPolicy(opened.policy()), Map.of()));
+    }
+
+    @Test
+    void aBundleCannotSetWhatADeploymentFileOrItsAuthorMayNot() throws BundleException {
+        ObjectNode bundle = (ObjectNode) Json.tree(PackedVm.of(SPEC, "", true));
+        bundle.set("policy", Json.tree(VmPolicy.of(VM)));
+        assertEquals(
+                VmPolicy.of(VM).portable(),
+                PackedVm.ofJson(bundle.toString(), "b").policy());
+        for (Map.Entry<String, String> change : Map.of(
+                        "\"idleTimeoutS\":30",
+                        "\"idleTimeoutS\":0",
+                        "\"idleS\":60",
+                        "\"idleS\":1",
+                        "\"tier\"",
+                        "\"\\u001b\"")
+                .entrySet()) {
+            String invalid = bundle.toString().replace(change.getKey(), change.getValue());
+            assertThrows(BundleException.class, () -> PackedVm.ofJson(invalid, "b"), change::toString);
+        }
+    }
+
+    @Test
+    void theOptionsOfRunTakePrecedence() {
+        VmEntry copy =
+                runFrom(snapshot(), Map.of("restart", "never", "idleTimeout", "5s", "labels", Map.of("copy", "yes")));
+        assertEquals("never", copy.ruled().restartWords());
+        assertEquals(5, copy.ruled().idleTimeoutS());
+        assertEquals(Map.of("tier", "web", "copy", "yes"), copy.labels());
+
+        VmEntry removed = new VmEntry(SPEC, "", "", null, null).thatPasses();
+        Rules rules = snapshot().inheritedBy(removed, field -> false).ruled();
+        assertEquals("never", rules.restartWords());
+        assertNull(rules.idleTimeoutS(), "a VM with a host directory cannot sleep");
+
+        ResolvedSpec shared = RecordFields.changed(SPEC, "strict", ResolvedSpec.class);
+        assertTrue(runFrom(new SnapshotEntry(shared, "", null, null, 0, 0), Map.of("isolation", "strict"))
+                .spec()
+                .strict());
+    }
+
+    @Test
+    void inspectShowsEverySetting() {
+        JsonNode shown = inspect(VM);
+        assertOnly(NOT_IN_INSPECT, field -> inspect(RecordFields.changed(VM, field, VmEntry.class))
+                .equals(shown));
+    }
+}
