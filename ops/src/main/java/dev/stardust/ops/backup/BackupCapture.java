@@ -1,5 +1,7 @@
 package dev.stardust.ops.backup;
 
+import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -39,10 +41,10 @@ import java.util.concurrent.locks.LockSupport;
  */
 final class BackupCapture {
     private static final int SNAPSHOT_STEM_CHARS = 28;
-    private static final Duration RETRY_INTERVAL = Duration.ofMillis(250);
+    
 
     /** How long the backup waits for a VM that starts, stops or migrates, or for a volume that is busy. */
-    private static final Duration SETTLE_LIMIT = Duration.ofMinutes(5);
+    private static final RetryPolicy SETTLE = RetryPolicy.everyMs(250).within(Duration.ofMinutes(5));
 
     private final Member member;
     private final VolumeContents contents;
@@ -105,8 +107,7 @@ final class BackupCapture {
 
     /** Repeats a step while it fails with CONFLICT, which means that the object is changing. */
     private void attempt(Kind<?> kind, String name, String what, Runnable save) {
-        long startNs = System.nanoTime();
-        while (true) {
+        for (Retry retry = SETTLE.start(); ; ) {
             try {
                 save.run();
                 return;
@@ -116,12 +117,11 @@ final class BackupCapture {
                 }
                 boolean changing = Causes.of(e) instanceof ClusterException known && known.code() == ErrorCode.CONFLICT;
                 if (!changing
-                        || System.nanoTime() - startNs > SETTLE_LIMIT.toNanos()
-                        || Thread.currentThread().isInterrupted()) {
+                        || Thread.currentThread().isInterrupted() || !retry.pause()) {
                     reportUnreadable(what, e);
                     return;
                 }
-                LockSupport.parkNanos(RETRY_INTERVAL.toNanos());
+                
             }
         }
     }

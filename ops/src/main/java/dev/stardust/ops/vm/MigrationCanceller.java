@@ -1,5 +1,7 @@
 package dev.stardust.ops.vm;
 
+import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -17,11 +19,11 @@ import java.util.concurrent.CompletionStage;
 /** Cancels a VM's migration, or waits for it to finish, so that the VM can be stopped or removed. */
 final class MigrationCanceller {
     private static final Duration LIMIT = Duration.ofSeconds(25);
-    private static final Duration POLL = Duration.ofMillis(100);
+    
 
     private final Member member;
     private final String vm;
-    private final long deadlineNs = System.nanoTime() + LIMIT.toNanos();
+    private final Retry retry = RetryPolicy.POLL.within(LIMIT).start();
 
     private MigrationCanceller(Member member, String vm) {
         this.member = member;
@@ -46,7 +48,7 @@ final class MigrationCanceller {
     }
 
     private CompletionStage<Void> decide(Picture picture, String host, Optional<VmView> view) {
-        boolean late = System.nanoTime() - deadlineNs > 0;
+        boolean late = !retry.failed();
         boolean inTransit =
                 view.filter(seen -> seen.in(VmState.OUTGOING, VmState.INCOMING)).isPresent();
         // The host learns of a migration after the cluster state does, and drops the VM before this node hears why.
@@ -66,7 +68,7 @@ final class MigrationCanceller {
         if (late || !(inTransit || scheduled)) {
             return CompletableFuture.completedStage(null);
         }
-        return cancel(picture, host).thenCompose(sent -> Hosts.later(POLL, this::poll));
+        return cancel(picture, host).thenCompose(sent -> retry.later(this::poll, this::poll));
     }
 
     /** The response does not matter: the next poll shows the result. An old node cannot cancel, but may finish. */

@@ -1,5 +1,7 @@
 package dev.stardust.ops.vm;
 
+import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -22,38 +24,37 @@ import java.util.concurrent.CompletionStage;
 
 /** Polls the progress of one migration until it finishes. */
 record MigrationPoller(Member member, Attempt attempt, String fromName, String toName, Job job) {
-    static final Duration POLL_INTERVAL = Duration.ofMillis(100);
+    /** For a source host that does not respond or has not yet acted: about 30 s. */
+static final RetryPolicy PATIENCE = RetryPolicy.POLL.attempts(302);
     /** The poll interval from the final round on, so that the client learns of the result at once. */
     private static final Duration FINAL_POLL_INTERVAL = Duration.ofMillis(10);
 
-    static final int UNANSWERED_LIMIT = 300;
+    /** A source that has not known the migration for this many polls has been restarted. */
+private static final int UNKNOWN_LIMIT = 30;
 
     /** Polls the source host. A source that is unreachable for a while does not fail the migration. */
-    CompletionStage<Migration> poll(int unanswered) {
+    CompletionStage<Migration> poll(Retry unanswered) {
         return MigrationClient.progress(member, attempt.source(), attempt.id(), "reading the progress of the migration")
                 .handle((progress, failure) -> {
                     if (failure == null && progress.known()) {
                         return onProgress(progress);
                     }
-                    if (unanswered > UNANSWERED_LIMIT) {
-                        throw new ClusterException(
-                                ErrorCode.TIMEOUT,
-                                "the migration's source host " + fromName
-                                        + " does not respond: when it is back, run 'stardust inspect "
-                                        + attempt.vm() + "' to see where the VM is");
-                    }
+                    
                     return failure == null
                             ? outcomeFromRegistry(unanswered)
-                            : Hosts.later(POLL_INTERVAL, () -> poll(unanswered + 1));
+                            : pollAgain(unanswered);
                 })
                 .thenCompose(stage -> stage);
     }
 
-    private CompletionStage<Migration> onProgress(MigrationProgress progress) {
+    private CompletionStage<Migration> pollAgain(Retry unanswered) { return unanswered.later(() -> poll(unanswered), () -> {
+throw new ClusterException(ErrorCode.TIMEOUT, "the migration's source host " + fromName + " does not respond: when it is back, run 'stardust inspect " + attempt.vm() + "' to see where the VM is"); }); }
+
+private CompletionStage<Migration> onProgress(MigrationProgress progress) {
         Migration soFar = describe(progress);
         job.partial(soFar);
         if (!progress.ended()) {
-            return Hosts.later(progress.last() ? FINAL_POLL_INTERVAL : POLL_INTERVAL, () -> poll(0));
+            return Hosts.later(progress.last() ? FINAL_POLL_INTERVAL : RetryPolicy.POLL.delay(), () -> poll(PATIENCE.start()));
         }
         if (!progress.outcome().equals(Effect.Outcome.MOVED.name())) {
             // The migration protocol knows hosts only by their ids.
@@ -66,20 +67,20 @@ record MigrationPoller(Member member, Attempt attempt, String fromName, String t
     }
 
     /** Reads the outcome from the cluster state, because the source node restarted and lost its progress. */
-    private CompletionStage<Migration> outcomeFromRegistry(int unanswered) {
+    private CompletionStage<Migration> outcomeFromRegistry(Retry unanswered) {
         return member.catalog().current().thenCompose(picture -> {
             if (new Placement(attempt.target(), attempt.epoch() + 1)
                     .equals(picture.placements().get(attempt.vm()))) {
                 return CompletableFuture.completedFuture(
                         describe(new MigrationProgress(true, "DONE", "", "MOVED", List.of(), false, 0, 0)));
             }
-            if (unanswered > UNANSWERED_LIMIT / 10) {
+            if (unanswered.failures() > UNKNOWN_LIMIT) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
                         "VM " + attempt.vm()
                                 + " was not moved: the node on its host was restarted during the migration");
             }
-            return Hosts.later(POLL_INTERVAL, () -> poll(unanswered + 1));
+            return pollAgain(unanswered);
         });
     }
 

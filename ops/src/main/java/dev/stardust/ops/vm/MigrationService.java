@@ -1,5 +1,6 @@
 package dev.stardust.ops.vm;
 
+import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -29,7 +30,7 @@ public record MigrationService(Supplier<Member> node) {
                 if (answer.code() != null) {
                     throw new ClusterException(answer.code(), answer.message());
                 }
-                return awaitCancelled(member, vm, source, 0);
+                return awaitCancelled(member, vm, source, MigrationPoller.PATIENCE.start());
             });
         });
     }
@@ -46,20 +47,16 @@ public record MigrationService(Supplier<Member> node) {
         }
     }
 
-    private static CompletionStage<Named> awaitCancelled(Member member, String vm, String source, int looks) {
+    private static CompletionStage<Named> awaitCancelled(Member member, String vm, String source, Retry retry) {
         return member.catalog().current().thenCompose(picture -> {
             if (!picture.placed(vm).host().equals(source)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT, "too late to cancel the migration: VM " + vm + " has already moved");
             }
-            if (looks > MigrationPoller.UNANSWERED_LIMIT) {
-                throw new ClusterException(
-                        ErrorCode.TIMEOUT,
-                        "the migration of " + vm + " has not stopped yet: check its state with 'stardust ps'");
-            }
+            
             return picture.goingTo(vm).isEmpty()
                     ? CompletableFuture.completedStage(new Named(vm))
-                    : Hosts.later(MigrationPoller.POLL_INTERVAL, () -> awaitCancelled(member, vm, source, looks + 1));
+                    : retry.later(() -> awaitCancelled(member, vm, source, retry), () -> { throw new ClusterException(ErrorCode.TIMEOUT, "the migration of " + vm + " has not stopped yet: check its state with 'stardust ps'"); });
         });
     }
 
@@ -85,8 +82,7 @@ public record MigrationService(Supplier<Member> node) {
             return member.leader()
                     .decide("reserving capacity on " + toHost, replyTo -> new Move(attempt, why, terms, replyTo))
                     .thenCompose(moving -> new MigrationPoller(
-                                    member, attempt, picture.hostName(place.host()), picture.hostName(target), job)
-                            .poll(0))
+                                    member, attempt, picture.hostName(place.host()), picture.hostName(target), job).poll(MigrationPoller.PATIENCE.start()))
                     .thenApply(done -> {
                         member.keepers()
                                 .events()
