@@ -13,6 +13,17 @@ import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
+import dev.stardust.chunk.ring.AsyncPermits;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.membership.Hosts;
+import dev.stardust.cluster.registry.Registry;
+import dev.stardust.migration.actor.MigrationProgress;
+import dev.stardust.migration.actor.Migrations;
+import dev.stardust.ops.api.Call;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.member.Member;
+import dev.stardust.ops.vm.MigrationClient;
+import dev.stardust.vm.catalog.Catalog;
 import java.io.IOException;
 import java.lang.reflect.Field;
 import java.nio.file.Files;
@@ -23,6 +34,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
@@ -33,6 +46,7 @@ class ArchitectureTest {
     private static final String OURS = "dev.stardust..";
     private static final String PEKKO = "org.apache.pekko..";
     private static final String RATIS = "org.apache.ratis..";
+    private static final String ROUTES = ".*\\.\\w+Routes(\\$.*)?";
     private static final JavaClasses CLASSES = new ClassFileImporter()
             .withImportOption(new ImportOption.DoNotIncludeTests())
             .importPackages("dev.stardust");
@@ -94,6 +108,43 @@ class ArchitectureTest {
             .should()
             .dependOnClassesThat()
             .resideInAPackage("dev.stardust.chunk.s3..");
+
+    /** A transaction needs a Catalog or a Registry, and both come from the Member. */
+    static final ArchRule ROUTES_RUN_NO_TRANSACTIONS = noClasses()
+            .that()
+            .haveNameMatching(ROUTES)
+            .should()
+            .accessClassesThat()
+            .belongToAnyOf(Member.class, Catalog.class, Registry.class);
+
+    static final ArchRule ROUTES_POLL_NO_MIGRATIONS = noClasses()
+            .that()
+            .haveNameMatching(ROUTES)
+            .should()
+            .dependOnClassesThat()
+            .belongToAnyOf(Migrations.class, MigrationProgress.class, MigrationClient.class, Hosts.class);
+
+    static final ArchRule ROUTES_LEAVE_THREADS_TO_THE_JOB_TRACKER = noClasses()
+            .that()
+            .haveNameMatching(ROUTES)
+            .should()
+            .dependOnClassesThat()
+            .belongToAnyOf(Thread.class, Executor.class, Executors.class, Background.class, AsyncPermits.class);
+
+    static final ArchRule ONLY_THE_NODE_USES_ROUTES = noClasses()
+            .that()
+            .resideOutsideOfPackages("dev.stardust.ops.routes", "dev.stardust.ops.node")
+            .should()
+            .dependOnClassesThat()
+            .resideInAPackage("dev.stardust.ops.routes");
+
+    static final ArchRule SERVICES_TAKE_NO_HTTP_REQUESTS = noClasses()
+            .that()
+            .resideOutsideOfPackages(
+                    "dev.stardust.ops.api", "dev.stardust.ops.routes", "dev.stardust.ops.node", "dev.stardust.chaos..")
+            .should()
+            .dependOnClassesThat()
+            .belongToAnyOf(Call.class, Routes.class);
 
     static final ArchRule THE_CLIENT_USES_ONLY_JACKSON = noClasses()
             .that()

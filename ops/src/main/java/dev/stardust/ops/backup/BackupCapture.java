@@ -1,11 +1,11 @@
 package dev.stardust.ops.backup;
 
-import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.security.keys.KeyEntries;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.volume.VolumeContents;
@@ -33,7 +33,6 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.locks.LockSupport;
 
 /**
  * Stores the current content of all VM disks and volumes as chunks, and describes the cluster for a backup. A VM's disks
@@ -41,7 +40,6 @@ import java.util.concurrent.locks.LockSupport;
  */
 final class BackupCapture {
     private static final int SNAPSHOT_STEM_CHARS = 28;
-    
 
     /** How long the backup waits for a VM that starts, stops or migrates, or for a volume that is busy. */
     private static final RetryPolicy SETTLE = RetryPolicy.everyMs(250).within(Duration.ofMinutes(5));
@@ -116,12 +114,10 @@ final class BackupCapture {
                     return; // It was removed during the backup.
                 }
                 boolean changing = Causes.of(e) instanceof ClusterException known && known.code() == ErrorCode.CONFLICT;
-                if (!changing
-                        || Thread.currentThread().isInterrupted() || !retry.pause()) {
+                if (!changing || Thread.currentThread().isInterrupted() || !retry.pause()) {
                     reportUnreadable(what, e);
                     return;
                 }
-                
             }
         }
     }

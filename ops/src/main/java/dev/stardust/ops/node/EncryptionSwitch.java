@@ -13,6 +13,7 @@ import dev.stardust.cluster.security.KeyEnvelope;
 import dev.stardust.cluster.security.keys.HostKeys;
 import dev.stardust.cluster.security.keys.KeyEntries;
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.ops.api.JobTracker;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.member.FileWork;
@@ -65,25 +66,19 @@ final class EncryptionSwitch {
     }
 
     void addTo(Routes routes) {
-        routes.on(Encryption.STATUS, call -> NodeService.runInBackground(this::status))
+        JobTracker jobs = routes.jobs();
+        routes.on(Encryption.STATUS, call -> jobs.run(this::status))
                 .on(
                         Encryption.ENCRYPT,
-                        call -> NodeService.runInBackground(
-                                () -> encrypt(call.body().recoveryKey(), call.job()::partial)))
-                .on(
-                        Encryption.EXPORT,
-                        call -> NodeService.runInBackground(
-                                () -> export(call.body().key())))
+                        call -> jobs.run(() -> encrypt(call.body().recoveryKey(), call.job()::partial)))
+                .on(Encryption.EXPORT, call -> jobs.run(() -> export(call.body().key())))
                 .on(
                         Encryption.EXPORTED,
-                        call -> NodeService.runInBackground(
-                                () -> confirmExport(call.body().name())))
-                .on(
-                        Encryption.ROTATE,
-                        call -> NodeService.runInBackground(() -> askAll(Encryption.ROTATE_HOST, this::rotateHost)))
-                .on(Encryption.HOST, call -> NodeService.runInBackground(this::hostStatus))
-                .on(Encryption.SWITCH_HOST, call -> NodeService.runInBackground(this::switchHost))
-                .on(Encryption.ROTATE_HOST, call -> NodeService.runInBackground(this::rotateHost));
+                        call -> jobs.run(() -> confirmExport(call.body().name())))
+                .on(Encryption.ROTATE, call -> jobs.run(() -> askAll(Encryption.ROTATE_HOST, this::rotateHost)))
+                .on(Encryption.HOST, call -> jobs.run(this::hostStatus))
+                .on(Encryption.SWITCH_HOST, call -> jobs.run(this::switchHost))
+                .on(Encryption.ROTATE_HOST, call -> jobs.run(this::rotateHost));
     }
 
     private ClusterProgress encrypt(String recoveryKey, Consumer<ClusterProgress> listener)

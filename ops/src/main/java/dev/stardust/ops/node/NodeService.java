@@ -1,13 +1,14 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.Credentials;
 import dev.stardust.ops.api.Door;
+import dev.stardust.ops.api.JobTracker;
 import dev.stardust.ops.api.MetricsToken;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.backup.ScheduledBackups;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Member;
 import dev.stardust.ops.member.Settings;
@@ -19,7 +20,6 @@ import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Made;
 import dev.stardust.ops.resource.Nodes.Self;
 import dev.stardust.ops.routes.MemberRoutes;
-import dev.stardust.ops.routes.ScheduledBackups;
 import dev.stardust.ops.setup.HostChecks;
 import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.worker.WorkerLauncher;
@@ -50,6 +50,7 @@ final class NodeService implements AutoCloseable {
     private final EncryptionSwitch encryption;
     private final ScheduledBackups backups;
     private final Routes routes = new Routes();
+    private final JobTracker jobs = routes.jobs();
     private volatile boolean starting;
 
     /** While set, the member may be restarted once more, so the node does not report itself as one yet. */
@@ -68,7 +69,7 @@ final class NodeService implements AutoCloseable {
         encryption.addTo(routes);
         Named self = new Named(settings.name());
         routes.on(Nodes.SELF, call -> CompletableFuture.completedFuture(self()))
-                .on(Checks.HOST, call -> runInBackground(() -> HostChecks.inNode(settings, session.currentMember())))
+                .on(Checks.HOST, call -> jobs.run(() -> HostChecks.inNode(settings, session.currentMember())))
                 .on(Nodes.INIT, call -> init(call.is("secure")))
                 .on(Nodes.JOIN, call -> join(call.body()))
                 .on(
@@ -82,24 +83,24 @@ final class NodeService implements AutoCloseable {
                         Clusters.ENROL,
                         call -> CompletableFuture.completedStage(
                                 installer.enrol(call.body().token())))
-                .on(Clusters.SECURE, call -> runInBackground(() -> tlsSwitch.run(call.job()::partial)))
+                .on(Clusters.SECURE, call -> jobs.run(() -> tlsSwitch.run(call.job()::partial)))
                 .on(Clusters.OFFER, call -> CompletableFuture.completedStage(installer.offer()))
                 .on(
                         Clusters.STEP,
-                        call -> runInBackground(() -> {
+                        call -> jobs.run(() -> {
                             requireCluster();
                             installer.step(call.body());
                             return self;
                         }))
                 .on(
                         Clusters.SETTLE,
-                        call -> runInBackground(() -> {
+                        call -> jobs.run(() -> {
                             installer.suspendFencing(Duration.ZERO);
                             return self;
                         }))
                 .on(
                         Clusters.ADOPT,
-                        call -> runInBackground(() -> {
+                        call -> jobs.run(() -> {
                             requireCluster();
                             installer.adopt(call.body().authority());
                             return self;
@@ -108,11 +109,11 @@ final class NodeService implements AutoCloseable {
                         Clusters.STANDING,
                         call -> CompletableFuture.completedStage(recoveries.status(
                                 call.all("host").stream().findFirst().orElse(""))))
-                .on(Clusters.BACKUP, call -> runInBackground(recoveries::backup))
-                .on(Clusters.RECOVER, call -> runInBackground(() -> recoveries.recover(call.body(), true)))
+                .on(Clusters.BACKUP, call -> jobs.run(recoveries::backup))
+                .on(Clusters.RECOVER, call -> jobs.run(() -> recoveries.recover(call.body(), true)))
                 .on(
                         Clusters.REJOIN,
-                        call -> runInBackground(() -> {
+                        call -> jobs.run(() -> {
                             requireCluster();
                             recoveries.expect(call.body().member());
                             return self;
@@ -237,8 +238,8 @@ final class NodeService implements AutoCloseable {
     }
 
     /** @param work returns the cluster's UUID */
-    private CompletionStage<Made> enterCluster(Work<String> work) {
-        return runInBackground(() -> {
+    private CompletionStage<Made> enterCluster(JobTracker.Work<String> work) {
+        return jobs.run(() -> {
             synchronized (this) {
                 requireStandby();
                 session.forgetKeys();
@@ -273,27 +274,6 @@ final class NodeService implements AutoCloseable {
         if (session.identity().cluster().isEmpty()) {
             session.member(); // Throws the error for a node that is in no cluster.
         }
-    }
-
-    /** Work that blocks and may fail. */
-    interface Work<T> {
-        T run() throws IOException, InterruptedException;
-    }
-
-    static <T> CompletionStage<T> runInBackground(Work<T> work) {
-        CompletableFuture<T> done = new CompletableFuture<>();
-        Background.shared().run("cluster-change", () -> {
-            try {
-                done.complete(work.run());
-            } catch (IOException | RuntimeException | Error e) {
-                // Includes errors such as a missing class: the client would otherwise wait forever.
-                done.completeExceptionally(e);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                done.completeExceptionally(e);
-            }
-        });
-        return done;
     }
 
     Member member() {

@@ -1,10 +1,9 @@
 package dev.stardust.ops.vm;
 
-import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.cluster.retry.Retry;
-import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.member.Member;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.vm.actor.VmState;
@@ -19,7 +18,6 @@ import java.util.concurrent.CompletionStage;
 /** Cancels a VM's migration, or waits for it to finish, so that the VM can be stopped or removed. */
 final class MigrationCanceller {
     private static final Duration LIMIT = Duration.ofSeconds(25);
-    
 
     private final Member member;
     private final String vm;

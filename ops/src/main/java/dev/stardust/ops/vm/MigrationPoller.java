@@ -1,10 +1,10 @@
 package dev.stardust.ops.vm;
 
-import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.Effect;
@@ -25,12 +25,12 @@ import java.util.concurrent.CompletionStage;
 /** Polls the progress of one migration until it finishes. */
 record MigrationPoller(Member member, Attempt attempt, String fromName, String toName, Job job) {
     /** For a source host that does not respond or has not yet acted: about 30 s. */
-static final RetryPolicy PATIENCE = RetryPolicy.POLL.attempts(302);
+    static final RetryPolicy PATIENCE = RetryPolicy.POLL.attempts(302);
     /** The poll interval from the final round on, so that the client learns of the result at once. */
     private static final Duration FINAL_POLL_INTERVAL = Duration.ofMillis(10);
 
     /** A source that has not known the migration for this many polls has been restarted. */
-private static final int UNKNOWN_LIMIT = 30;
+    private static final int UNKNOWN_LIMIT = 30;
 
     /** Polls the source host. A source that is unreachable for a while does not fail the migration. */
     CompletionStage<Migration> poll(Retry unanswered) {
@@ -39,22 +39,28 @@ private static final int UNKNOWN_LIMIT = 30;
                     if (failure == null && progress.known()) {
                         return onProgress(progress);
                     }
-                    
-                    return failure == null
-                            ? outcomeFromRegistry(unanswered)
-                            : pollAgain(unanswered);
+
+                    return failure == null ? outcomeFromRegistry(unanswered) : pollAgain(unanswered);
                 })
                 .thenCompose(stage -> stage);
     }
 
-    private CompletionStage<Migration> pollAgain(Retry unanswered) { return unanswered.later(() -> poll(unanswered), () -> {
-throw new ClusterException(ErrorCode.TIMEOUT, "the migration's source host " + fromName + " does not respond: when it is back, run 'stardust inspect " + attempt.vm() + "' to see where the VM is"); }); }
+    private CompletionStage<Migration> pollAgain(Retry unanswered) {
+        return unanswered.later(() -> poll(unanswered), () -> {
+            throw new ClusterException(
+                    ErrorCode.TIMEOUT,
+                    "the migration's source host " + fromName
+                            + " does not respond: when it is back, run 'stardust inspect " + attempt.vm()
+                            + "' to see where the VM is");
+        });
+    }
 
-private CompletionStage<Migration> onProgress(MigrationProgress progress) {
+    private CompletionStage<Migration> onProgress(MigrationProgress progress) {
         Migration soFar = describe(progress);
         job.partial(soFar);
         if (!progress.ended()) {
-            return Hosts.later(progress.last() ? FINAL_POLL_INTERVAL : RetryPolicy.POLL.delay(), () -> poll(PATIENCE.start()));
+            return Hosts.later(
+                    progress.last() ? FINAL_POLL_INTERVAL : RetryPolicy.POLL.delay(), () -> poll(PATIENCE.start()));
         }
         if (!progress.outcome().equals(Effect.Outcome.MOVED.name())) {
             // The migration protocol knows hosts only by their ids.

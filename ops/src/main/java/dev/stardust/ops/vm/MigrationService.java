@@ -1,9 +1,8 @@
 package dev.stardust.ops.vm;
 
-import dev.stardust.cluster.retry.Retry;
-import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.Retry;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.Terms;
 import dev.stardust.ops.api.Job;
@@ -53,10 +52,14 @@ public record MigrationService(Supplier<Member> node) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT, "too late to cancel the migration: VM " + vm + " has already moved");
             }
-            
+
             return picture.goingTo(vm).isEmpty()
                     ? CompletableFuture.completedStage(new Named(vm))
-                    : retry.later(() -> awaitCancelled(member, vm, source, retry), () -> { throw new ClusterException(ErrorCode.TIMEOUT, "the migration of " + vm + " has not stopped yet: check its state with 'stardust ps'"); });
+                    : retry.later(() -> awaitCancelled(member, vm, source, retry), () -> {
+                        throw new ClusterException(
+                                ErrorCode.TIMEOUT,
+                                "the migration of " + vm + " has not stopped yet: check its state with 'stardust ps'");
+                    });
         });
     }
 
@@ -82,7 +85,8 @@ public record MigrationService(Supplier<Member> node) {
             return member.leader()
                     .decide("reserving capacity on " + toHost, replyTo -> new Move(attempt, why, terms, replyTo))
                     .thenCompose(moving -> new MigrationPoller(
-                                    member, attempt, picture.hostName(place.host()), picture.hostName(target), job).poll(MigrationPoller.PATIENCE.start()))
+                                    member, attempt, picture.hostName(place.host()), picture.hostName(target), job)
+                            .poll(MigrationPoller.PATIENCE.start()))
                     .thenApply(done -> {
                         member.keepers()
                                 .events()

@@ -1,13 +1,13 @@
 package dev.stardust.ops.api;
 
-import static org.junit.jupiter.api.Assertions.assertFalse;
-import dev.stardust.ops.api.JobTracker.Limit;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.JobTracker.Limit;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -19,9 +19,12 @@ class JobTrackerTest {
         JobTracker tracker = new JobTracker();
         CompletableFuture<String> first = new CompletableFuture<>();
         var unused = tracker.limit(Limit.COMMIT, () -> first);
-        CompletableFuture<String> second = tracker.limit(Limit.COMMIT, () -> CompletableFuture.completedStage("second")).toCompletableFuture();
+        CompletableFuture<String> second = tracker.limit(Limit.COMMIT, () -> CompletableFuture.completedStage("second"))
+                .toCompletableFuture();
 
-        assertEquals("diff", tracker.run(Limit.DIFF, () -> "diff").toCompletableFuture().join());
+        assertEquals(
+                "diff",
+                tracker.run(Limit.DIFF, () -> "diff").toCompletableFuture().join());
         assertFalse(second.isDone());
         first.completeExceptionally(new IllegalStateException());
         assertEquals("second", second.getNow(null));

@@ -1,10 +1,10 @@
 package dev.stardust.ops.routes;
 
-import dev.stardust.ops.event.RequestDescriptions;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.ops.event.RequestDescriptions;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Vms;
 import java.util.List;

@@ -1,7 +1,5 @@
 package dev.stardust.ops.snapshot;
 
-import dev.stardust.ops.input.SpecParser;
-import dev.stardust.ops.vm.VmViews;
 import static java.util.Map.entry;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -16,7 +14,9 @@ import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
+import dev.stardust.ops.input.SpecParser;
 import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.vm.VmViews;
 import dev.stardust.vm.actor.GuestView;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.bundle.BundleException;

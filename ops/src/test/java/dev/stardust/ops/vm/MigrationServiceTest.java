@@ -28,7 +28,8 @@ class MigrationServiceTest {
         MigrationService.refuseRelocation(booked("a"), "web");
 
         Picture relocating = booked(MoveEntry.RELOCATION + "a");
-        String message = assertThrows(ClusterException.class, () -> MigrationService.refuseRelocation(relocating, "web"))
+        String message = assertThrows(
+                        ClusterException.class, () -> MigrationService.refuseRelocation(relocating, "web"))
                 .getMessage();
         assertTrue(message.contains("drain of host source") && message.endsWith("'stardust stop web'"), message);
     }
