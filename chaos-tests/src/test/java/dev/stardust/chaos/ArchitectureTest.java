@@ -190,6 +190,7 @@ class ArchitectureTest {
                                     "dev.stardust.chunk.chunk..",
                                     "dev.stardust.vm.image..",
                                     "dev.stardust.cluster.protocol..",
+                                    "dev.stardust.cluster.background..",
                                     "dev.stardust.cluster.retry..",
                                     // Parses bucket URLs.
                                     "dev.stardust.chunk.s3..",
