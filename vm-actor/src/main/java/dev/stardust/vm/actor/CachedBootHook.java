@@ -28,6 +28,6 @@ record CachedBootHook(HostServices host) implements VmHook {
 
     @Override
     public void deleted(String vm) {
-        host.starter.vmRemoved(vm);
+        host.starter.all().forEach(driver -> driver.prepareSpare(vm));
     }
 }

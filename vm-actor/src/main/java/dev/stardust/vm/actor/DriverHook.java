@@ -2,9 +2,10 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.start.BlockingTasks.Step;
+import dev.stardust.vm.start.Driver;
 import java.io.IOException;
 
-/** The driver that runs a VM, and what the driver keeps for it. This is the only hook that calls drivers. */
+/** The driver that runs a VM, and what the driver keeps for it. */
 record DriverHook(HostServices host) implements VmHook {
     @Override
     public VmRecord configure(VmRecord vm, ResolvedSpec replaced, boolean fresh) {
@@ -14,14 +15,17 @@ record DriverHook(HostServices host) implements VmHook {
 
     @Override
     public String warning(String vm) {
-        String warning = host.requests.containers().warning(vm);
-        return warning.isEmpty() ? host.history.warning(vm) : warning;
+        return host.starter.all().stream()
+                .map(driver -> driver.warning(vm))
+                .filter(text -> !text.isEmpty())
+                .findFirst()
+                .orElseGet(() -> host.history.warning(vm));
     }
 
     @Override
-    public VmRecord recover(VmRecord vm, boolean running) {
+    public VmRecord recover(VmRecord vm, boolean running) throws IOException {
         if (running) {
-            host.requests.containers().adopt(vm.spec());
+            host.starter.of(vm.spec()).recover(vm.spec());
         }
         return vm;
     }
@@ -37,6 +41,9 @@ record DriverHook(HostServices host) implements VmHook {
     @Override
     public void delete(String vm, Step next) throws IOException {
         host.requests.forget(vm);
+        for (Driver driver : host.starter.all()) {
+            driver.remove(vm);
+        }
         host.history.forget(vm);
         next.run();
     }

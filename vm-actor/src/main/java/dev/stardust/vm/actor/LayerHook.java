@@ -7,14 +7,6 @@ import java.io.IOException;
 /** The files of a VM's image layers, which a guest maps through its DAX window and a container mounts. */
 record LayerHook(HostServices host) implements VmHook {
     @Override
-    public VmRecord recover(VmRecord vm, boolean running) throws IOException {
-        if (running) {
-            host.requests.windows().resume(vm.spec());
-        }
-        return vm;
-    }
-
-    @Override
     public void release(VmRecord vm, Step next) throws IOException {
         next.run();
         LayerFiles files = host.disks.layerFiles();

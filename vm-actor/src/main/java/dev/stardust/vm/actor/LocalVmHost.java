@@ -144,13 +144,19 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     }
 
     @Override
+    public CompletionStage<Void> stopMachine(ResolvedSpec spec, RemoteMachine machine) {
+        return starter().of(spec).stop(machine);
+    }
+
+    @Override
     public CompletionStage<RemoteMachine> incoming(VmRecord record, String tag) {
         return start(record, StartSource.incoming(record.spec(), tag));
     }
 
     CompletionStage<RemoteMachine> start(VmRecord record, StartSource source) {
-        return hooks.start(new VmHook.Start(record, source, null), start -> starter()
-                .start(placed(start.vm(), start.fillMemory()), start.source()));
+        return hooks.start(
+                new VmHook.Start(record, source, null),
+                start -> starter().of(start.vm().spec()).start(placed(start.vm(), start.fillMemory()), start.source()));
     }
 
     @Override

@@ -5,7 +5,6 @@ import dev.stardust.vm.start.BlockingTasks.Step;
 import dev.stardust.vm.start.SavedMemories;
 import java.io.IOException;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -29,15 +28,6 @@ record SavedMemoryHook(HostServices host) implements VmHook {
         } catch (IOException e) {
             LOG.warn("cannot delete an unused memory file: {}", e.toString());
         }
-    }
-
-    @Override
-    public VmRecord recover(VmRecord vm, boolean running) throws IOException {
-        Optional<SavedState> saved = SavedState.of(vm.spec());
-        if (running && saved.isPresent()) {
-            host.memories.resume(saved.get(), host.directory(vm.name()));
-        }
-        return vm;
     }
 
     @Override

@@ -49,6 +49,11 @@ public interface VmHost {
      */
     CompletionStage<RemoteMachine> boot(VmRecord record);
 
+    /** Has the VM's driver stop the machine at once, or free a machine that has exited. The disks remain. */
+    default CompletionStage<Void> stopMachine(ResolvedSpec spec, RemoteMachine machine) {
+        return machine.destroy();
+    }
+
     /**
      * Creates the machine for an incoming migration. Unlike {@link #boot}, it loads no kernel or device state and does
      * not run the machine.

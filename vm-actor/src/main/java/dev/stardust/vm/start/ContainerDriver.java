@@ -8,21 +8,27 @@ import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.container.ContainerProfile;
 import dev.stardust.vm.container.host.ContainerLauncher;
 import dev.stardust.vm.container.host.ContainerPlan;
+import dev.stardust.vm.container.host.ContainerSupport;
 import dev.stardust.vm.driver.DriverProfile;
 import dev.stardust.vm.image.LayerFiles;
 import dev.stardust.vm.worker.CreateMachine;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
+import java.util.Map;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** Runs containers. A worker serves a container's disks, and a shim that the node launches runs its processes. */
 public final class ContainerDriver implements Driver {
     private final DriverContext node;
     private final ContainerLauncher launcher;
 
+    /** The limits of each container that the host does not enforce. */
+    private final Map<String, String> warnings = new ConcurrentHashMap<>();
+
     public ContainerDriver(DriverContext node) {
         this.node = node;
-        this.launcher = node.requests().containers();
+        this.launcher = new ContainerLauncher(node.data());
     }
 
     @Override
@@ -60,8 +66,8 @@ public final class ContainerDriver implements Driver {
 
     private CompletionStage<RemoteMachine> run(PlacedVm vm, ContainerPlan plan) {
         return node.startInWorker(vm, plan.machine())
-                .thenCompose(machine ->
-                        DriverContext.destroyOnFailure(machine, node.blocking().run(() -> launcher.launch(plan))));
+                .thenCompose(machine -> DriverContext.destroyOnFailure(
+                        machine, node.blocking().run(() -> warnings.put(vm.name(), launcher.launch(plan)))));
     }
 
     /** The worker has the shim kill the container, and waits until the host has unmounted its disks. */
@@ -72,11 +78,17 @@ public final class ContainerDriver implements Driver {
 
     @Override
     public void recover(ResolvedSpec vm) {
-        launcher.adopt(vm);
+        ContainerSupport.warning().ifPresent(warning -> warnings.put(vm.name(), warning));
+    }
+
+    @Override
+    public void remove(String vm) throws IOException {
+        warnings.remove(vm);
+        launcher.removeCgroups(vm);
     }
 
     @Override
     public String warning(String vm) {
-        return launcher.warning(vm);
+        return warnings.getOrDefault(vm, "");
     }
 }

@@ -26,13 +26,16 @@ public interface Driver extends AutoCloseable {
     /** Takes over the machine of a VM that kept running while the node was down. Blocks. */
     void recover(ResolvedSpec vm) throws IOException;
 
-    /** Cleans up after a VM that has left this host. Does nothing for the VM of another driver. Blocks. */
+    /** Cleans up after a VM that is being deleted. Does nothing for the VM of another driver. Blocks. */
     default void remove(String vm) throws IOException {}
 
     /** Returns a warning for the user of a running VM, or an empty string. */
     default String warning(String vm) {
         return "";
     }
+
+    /** May start a spare machine for the next VM like {@code deletedVm}. */
+    default void prepareSpare(String deletedVm) {}
 
     /** Frees the machines that the driver has started ahead of need. */
     default void dropSpares() {}

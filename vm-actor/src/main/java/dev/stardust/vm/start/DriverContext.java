@@ -5,6 +5,7 @@ import dev.stardust.vm.memory.Admission;
 import dev.stardust.vm.worker.CreateMachine;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.Workers;
+import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -12,10 +13,12 @@ import java.util.function.Supplier;
 /**
  * The services of a node that its drivers share.
  *
+ * @param data the node's data directory
  * @param starts limits the concurrent starts of all drivers
  * @param admission delays starts while the host is short of memory
  */
 public record DriverContext(
+        Path data,
         MachineRequests requests,
         SavedMemories memories,
         HostDisks disks,

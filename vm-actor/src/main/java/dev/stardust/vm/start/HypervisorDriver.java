@@ -75,10 +75,10 @@ public abstract class HypervisorDriver implements Driver {
 
     /** Never fails, because the VM may already be running. */
     private CompletionStage<Void> releaseBootFiles(String vm) {
-        if (!requests.bootFiles().needsRelease(vm)) {
+        if (!requests.holdsBootFiles(vm)) {
             return CompletableFuture.completedStage(null);
         }
-        return blocking.run(() -> requests.bootFiles().release(vm)).exceptionally(failure -> {
+        return blocking.run(() -> requests.releaseBootFiles(vm)).exceptionally(failure -> {
             LOG.warn("cannot delete the boot files of VM {}: {}", vm, Causes.text(failure));
             return null;
         });

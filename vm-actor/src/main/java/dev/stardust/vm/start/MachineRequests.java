@@ -5,7 +5,6 @@ import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
-import dev.stardust.vm.container.host.ContainerLauncher;
 import dev.stardust.vm.device.DeviceKind;
 import dev.stardust.vm.device.DeviceKinds;
 import dev.stardust.vm.device.DeviceSite;
@@ -53,7 +52,6 @@ public final class MachineRequests {
     private final HostFolders folders = new HostFolders();
     private final HypervisorChoice hypervisors;
     private final Workers workers;
-    private final ContainerLauncher containers;
 
     /** The length of each VM's serial log when this node process last started the VM. */
     private final Map<String, Long> logBegins = new ConcurrentHashMap<>();
@@ -86,7 +84,6 @@ public final class MachineRequests {
         this.networks = networks;
         this.hypervisors = hypervisors;
         this.workers = workers;
-        this.containers = new ContainerLauncher(data);
     }
 
     /** Sets whether KSM is on when a machine is created. */
@@ -160,10 +157,6 @@ public final class MachineRequests {
 
     public VmNetworks networks() {
         return networks;
-    }
-
-    public ContainerLauncher containers() {
-        return containers;
     }
 
     /** Describes the hardware of a VM whose files and networks exist, without changing them. */
@@ -302,8 +295,14 @@ public final class MachineRequests {
         return mergesPages.getAsBoolean();
     }
 
-    BootFiles bootFiles() {
-        return bootFiles;
+    /** Returns whether {@link #releaseBootFiles} has work to do. Does not block. */
+    public boolean holdsBootFiles(String vm) {
+        return bootFiles.needsRelease(vm);
+    }
+
+    /** Releases the kernel and the initrd once the machine has loaded them. */
+    public void releaseBootFiles(String vm) throws IOException {
+        bootFiles.release(vm);
     }
 
     /** Stops serving the VM's host directories. */
@@ -317,7 +316,6 @@ public final class MachineRequests {
         bootFiles.release(vm);
         windows.release(vm);
         logBegins.remove(vm);
-        containers.forget(vm);
         FileTree.delete(persistentMemories.resolve(vm));
     }
 

@@ -2,13 +2,10 @@ package dev.stardust.vm.start;
 
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.driver.DriverProfile;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.memory.Admission;
-import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.Workers;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 
@@ -22,7 +19,6 @@ public final class MachineStarter implements AutoCloseable {
     private static final int STARTS_PER_PROCESSOR = 2;
 
     private final DriverContext node;
-    private final QemuDriver qemu;
     private final List<Driver> drivers;
 
     /** The operations of the host that spare guests need. */
@@ -45,6 +41,7 @@ public final class MachineStarter implements AutoCloseable {
             SpareLinks spareLinks,
             BlockingTasks blocking) {
         node = new DriverContext(
+                disks.directories().root().getParent(),
                 requests,
                 memories,
                 disks,
@@ -54,12 +51,11 @@ public final class MachineStarter implements AutoCloseable {
                 blocking,
                 new AsyncPermits(STARTS_PER_PROCESSOR * Runtime.getRuntime().availableProcessors()),
                 new Admission());
-        qemu = new QemuDriver(node, host, spareLinks);
-        drivers = List.of(new KvmDriver(node), qemu, new ContainerDriver(node));
+        drivers = List.of(new KvmDriver(node), new QemuDriver(node, host, spareLinks), new ContainerDriver(node));
     }
 
     /** Returns the VM's driver, even if this host can no longer start machines with it. */
-    public Driver driver(ResolvedSpec vm) {
+    public Driver of(ResolvedSpec vm) {
         DriverProfile profile = node.hypervisors().preferred(vm).driver();
         return drivers.stream()
                 .filter(driver -> driver.profile().equals(profile))
@@ -67,14 +63,8 @@ public final class MachineStarter implements AutoCloseable {
                 .orElseThrow();
     }
 
-    /** See {@link Driver#start}. */
-    public CompletionStage<RemoteMachine> start(PlacedVm vm, StartSource source) {
-        return driver(vm.spec()).start(vm, source);
-    }
-
-    /** Notes that a VM has left this host, which may cause a spare guest to be prepared. */
-    public void vmRemoved(String vm) {
-        qemu.remove(vm);
+    public List<Driver> all() {
+        return drivers;
     }
 
     public Admission admission() {
@@ -83,8 +73,7 @@ public final class MachineStarter implements AutoCloseable {
 
     /** Completes when the host has memory for a sleeping VM. An encrypted host loads all of its memory at once. */
     public CompletionStage<Void> admitWake(ResolvedSpec vm) {
-        Path data = node.disks().directories().root().getParent();
-        return admission().await(DataLayout.isEncrypted(data) ? (long) vm.memoryMib() << 20 : 0);
+        return admission().await(DataLayout.isEncrypted(node.data()) ? (long) vm.memoryMib() << 20 : 0);
     }
 
     /** Frees the memory of the spare guests. */

@@ -36,10 +36,9 @@ public final class QemuDriver extends HypervisorDriver {
         return eligible ? spares.take(vm) : CompletableFuture.completedStage(Optional.empty());
     }
 
-    /** May prepare a spare guest for the next VM like this one. */
     @Override
-    public void remove(String vm) {
-        spares.vmRemoved(vm);
+    public void prepareSpare(String deletedVm) {
+        spares.vmRemoved(deletedVm);
     }
 
     @Override

@@ -4,7 +4,6 @@ import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.container.ContainerProfile;
-import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.initramfs.Initramfs;
 import dev.stardust.vm.layout.DataLayout;
 import java.io.BufferedReader;
@@ -20,7 +19,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -39,7 +37,6 @@ public final class ContainerLauncher {
     /** Distinguishes the cgroups of several nodes on one host. */
     private final String cgroupPrefix;
 
-    private final Map<String, String> warnings = new ConcurrentHashMap<>();
     private boolean installed;
 
     public ContainerLauncher(Path data) {
@@ -47,8 +44,12 @@ public final class ContainerLauncher {
         cgroupPrefix = "stardust-" + Sha256.of(data.toAbsolutePath().toString()).substring(0, 8) + "-";
     }
 
-    /** Starts a container whose machine exists, and returns when its agent is running. */
-    public void launch(ContainerPlan plan) throws IOException {
+    /**
+     * Starts a container whose machine exists, and waits until its agent is running.
+     *
+     * @return which of its limits are not enforced, or an empty string
+     */
+    public String launch(ContainerPlan plan) throws IOException {
         ResolvedSpec spec = plan.spec();
         Optional<String> problem = ContainerSupport.problem();
         if (problem.isPresent()) {
@@ -58,8 +59,7 @@ public final class ContainerLauncher {
         Cgroups cgroups = Cgroups.ofHost();
         cgroups.removeLeftovers(cgroupPrefix + spec.name());
         List<Path> groups = cgroups.create(cgroupPrefix + spec.name());
-        warnings.put(
-                spec.name(), Cgroups.limit(groups, spec.memoryMib(), spec.cpus().count()));
+        String warning = Cgroups.limit(groups, spec.memoryMib(), spec.cpus().count());
         ProcessBuilder shim = new ProcessBuilder(
                         ShimCommand.of(plan, programs.resolve(SHIM), programs.resolve(AGENT), groups))
                 .redirectInput(ProcessBuilder.Redirect.DISCARD.file())
@@ -78,6 +78,7 @@ public final class ContainerLauncher {
         // The agent installs the filter, before any program of the image runs.
         shim.environment().put("SYSTEMD_SECCOMP", "0");
         awaitReady(spec.name(), shim.start());
+        return warning;
     }
 
     private static void awaitReady(String name, Process shim) throws IOException {
@@ -125,21 +126,8 @@ public final class ContainerLauncher {
         Files.move(unfinished, programs.resolve(name), StandardCopyOption.ATOMIC_MOVE);
     }
 
-    /** Takes over a container that kept running while the node was down. Does nothing for a VM. */
-    public void adopt(ResolvedSpec spec) {
-        if (spec.hypervisor().has(Capability.HOST_KERNEL)) {
-            ContainerSupport.warning().ifPresent(warning -> warnings.put(spec.name(), warning));
-        }
-    }
-
-    /** Returns which limits of a container are not enforced, or an empty string. */
-    public String warning(String name) {
-        return warnings.getOrDefault(name, "");
-    }
-
-    /** Cleans up after a container that is being deleted. Does nothing for a VM. */
-    public void forget(String name) throws IOException {
-        warnings.remove(name);
+    /** Removes the cgroups that a killed shim has left, if any. */
+    public void removeCgroups(String name) throws IOException {
         if (Files.isDirectory(programs)) {
             Cgroups.ofHost().removeLeftovers(cgroupPrefix + name);
         }
